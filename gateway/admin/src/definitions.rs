@@ -1,23 +1,25 @@
-//! `/v1/definitions`: users, rights, vhosts, exchanges, queues and bindings in the form that RabbitMQ exports and imports. What it
+//! `/v1/definitions`: users, rights, vhosts, policies, exchanges, queues and bindings in the form that RabbitMQ exports and imports. What it
 //! can say and this broker does not do is named, never dropped in silence.
 
 use std::collections::BTreeMap;
 
-use braid_catalog::{Catalog, Command, Quota, QuotaOf, Rights, Target, TopicRights, UserRow};
+use braid_catalog::{
+    Catalog, Command, GroupKind, GroupRow, Parameter, PolicyKind, QueueType, QuotaOf, Rights, Target, TopicRights,
+    UserRow,
+};
 use braid_service::show;
-use braid_types::{BindTarget, ConnectionId, HeaderValue, Headers};
-use bytes::Bytes;
+use braid_types::{BindTarget, ConnectionId};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::grant_documents::{RightsWish, TopicsDocument};
+use super::json::{from_json, to_json};
+use super::parameters::{GlobalDocument, Limits, ParameterDocument, PolicyDocument, limits_of, set_limits};
+use super::vhost_document::{Tags, VhostDocument};
 
 /// What RabbitMQ calls the hashes that it makes, and what stands before them in the catalog.
 const HASHES: [(&str, &str); 2] =
     [("rabbit_password_hashing_sha256", "rabbit-sha256:"), ("rabbit_password_hashing_sha512", "rabbit-sha512:")];
-
-/// RabbitMQ's name for how many connections a user may have.
-const CONNECTIONS: &str = "max-connections";
 
 /// The name of this broker's own.
 const OWN_HASH: &str = "argon2id";
@@ -27,13 +29,16 @@ const OWN_HASH: &str = "argon2id";
 #[serde(default)]
 pub struct Definitions {
     users: Vec<User>,
-    vhosts: Vec<Vhost>,
+    vhosts: Vec<VhostDocument>,
     permissions: Vec<Permission>,
     topic_permissions: Vec<TopicPermission>,
     exchanges: Vec<Exchange>,
     queues: Vec<Queue>,
     bindings: Vec<Binding>,
-    /// Policies, parameters and others.
+    policies: Vec<PolicyDocument>,
+    parameters: Vec<ParameterDocument>,
+    global_parameters: Vec<GlobalDocument>,
+    /// Whatever else a file says.
     #[serde(flatten)]
     others: BTreeMap<String, Value>,
 }
@@ -48,26 +53,7 @@ struct User {
     tags: Tags,
     /// RabbitMQ knows `max-connections` and `max-channels`.
     #[serde(default)]
-    limits: BTreeMap<String, i64>,
-}
-
-/// A list; in older files one text with commas.
-#[derive(Debug, Deserialize, Serialize)]
-#[serde(untagged)]
-enum Tags {
-    List(Vec<String>),
-    Text(String),
-}
-
-impl Default for Tags {
-    fn default() -> Self {
-        Self::List(Vec::new())
-    }
-}
-
-#[derive(Debug, Deserialize, Serialize)]
-struct Vhost {
-    name: String,
+    limits: Limits,
 }
 
 #[derive(Debug, Deserialize, Serialize)]
@@ -134,35 +120,46 @@ pub(super) struct Wanted {
     pub(super) left_out: Vec<String>,
 }
 
+impl Wanted {
+    fn add(&mut self, all: impl IntoIterator<Item = Result<Command, String>>) {
+        for one in all {
+            match one {
+                Ok(command) => self.commands.push(command),
+                Err(why) => self.left_out.push(why),
+            }
+        }
+    }
+}
+
 impl Definitions {
     /// What the catalog has, without what goes with its connection and what subscriptions made.
     pub(super) fn of(catalog: &Catalog) -> Self {
         let text = |name: &[u8]| show(name).into_owned();
-        let mut all =
-            Self { vhosts: catalog.vhosts().map(|name| Vhost { name: text(name) }).collect(), ..Self::default() };
-        for user in catalog.users() {
-            all.add_user(user);
-        }
+        let mut all = Self { global_parameters: GlobalDocument::all(catalog), ..Self::of_users(catalog) };
         for vhost in catalog.vhosts() {
+            all.vhosts.push(VhostDocument::of(catalog, vhost));
+            all.policies.extend(PolicyDocument::all(catalog, vhost, PolicyKind::Ordinary));
+            all.parameters.extend(ParameterDocument::all(catalog, vhost));
             let exchanges = catalog.exchanges(vhost).filter(|row| !row.is_predeclared());
             all.exchanges.extend(exchanges.map(|row| Exchange {
                 name: text(&row.name),
                 vhost: text(vhost),
-                kind: row.kind.name().to_owned(),
+                kind: row.type_name().to_owned(),
                 durable: row.durable,
                 auto_delete: row.auto_delete,
                 internal: row.internal,
                 arguments: to_json(&row.arguments),
             }));
-            let is_lasting =
-                |name: &[u8]| catalog.group(vhost, name).is_some_and(|row| !row.is_shared() && row.exclusive.is_none());
+            let is_lasting = |name: &[u8]| {
+                catalog.group(vhost, name).is_some_and(|row| row.kind == GroupKind::Declared && row.exclusive.is_none())
+            };
             let groups = catalog.all_groups().filter(|row| row.vhost == *vhost && is_lasting(&row.name));
             all.queues.extend(groups.map(|row| Queue {
                 name: text(&row.name),
                 vhost: text(vhost),
                 durable: row.durable,
                 auto_delete: row.auto_delete,
-                arguments: to_json(&row.arguments),
+                arguments: arguments_of(row),
             }));
             let bindings = catalog.bindings(vhost);
             let bindings =
@@ -180,6 +177,13 @@ impl Definitions {
         all
     }
 
+    /// The users and their rights alone.
+    pub(super) fn of_users(catalog: &Catalog) -> Self {
+        let mut all = Self::default();
+        catalog.users().for_each(|user| all.add_user(user));
+        all
+    }
+
     fn add_user(&mut self, user: &UserRow) {
         let name = show(&user.name).into_owned();
         let known = HASHES.iter().find_map(|(name, prefix)| Some((*name, user.password_hash.strip_prefix(prefix)?)));
@@ -193,30 +197,34 @@ impl Definitions {
             }));
             self.permissions.push(Permission { user, vhost, configure, write, read });
         }
-        let connections = user.quota.connections;
         self.users.push(User {
             name,
             password_hash: hash.to_owned(),
             hashing_algorithm: algorithm.to_owned(),
             tags: Tags::List(user.tags.clone()),
-            limits: (connections > 0).then(|| (CONNECTIONS.to_owned(), connections.into())).into_iter().collect(),
+            limits: limits_of(user.quota),
         });
     }
 
     /// The commands that make all of it, where it is not there yet.
-    pub(super) fn wanted(self, node: u64) -> Wanted {
+    pub(super) fn wanted(self, catalog: &Catalog, node: u64) -> Wanted {
         let mut wanted = Wanted::default();
-        let Self { users, vhosts, permissions, topic_permissions, exchanges, queues, bindings, others } = self;
-        let commands = &mut wanted.commands;
-        commands.extend(vhosts.into_iter().map(|vhost| Command::CreateVhost { name: vhost.name.into() }));
-        for user in users {
-            wanted.left_out.extend(user.unknown_limits());
-            let quota = user.quota();
-            match user.into_command() {
-                Ok(command) => commands.extend([Some(command), quota].into_iter().flatten()),
-                Err(why) => wanted.left_out.push(why),
-            }
+        let Self { users, vhosts, permissions, topic_permissions, exchanges, queues, bindings, others, .. } = self;
+        for vhost in vhosts {
+            wanted.commands.push(Command::CreateVhost { name: vhost.name.clone().into() });
+            wanted.add(vhost.command(catalog).transpose());
         }
+        for user in users {
+            let limits = (!user.limits.is_empty())
+                .then(|| set_limits(catalog, QuotaOf::User(user.name.clone().into()), &user.limits));
+            wanted.add([user.into_command()].into_iter().chain(limits));
+        }
+        wanted.add(self.parameters.into_iter().map(|parameter| parameter.command(catalog)));
+        let commands = &mut wanted.commands;
+        commands.extend(self.policies.into_iter().map(|policy| policy.command(PolicyKind::Ordinary)));
+        // That one says which cluster of RabbitMQ it was.
+        let globals = self.global_parameters.into_iter().filter(|global| global.name != "internal_cluster_id");
+        commands.extend(globals.map(GlobalDocument::command));
         wanted.rights = rights(permissions, topic_permissions);
         commands.extend(exchanges.into_iter().map(|exchange| Command::DeclareExchange {
             vhost: exchange.vhost.into(),
@@ -250,18 +258,6 @@ impl Definitions {
 }
 
 impl User {
-    /// How many connections it may have, if that is said.
-    fn quota(&self) -> Option<Command> {
-        let connections = u32::try_from(*self.limits.get(CONNECTIONS)?).ok().filter(|most| *most > 0)?;
-        let quota = Quota { connections, ..Quota::default() };
-        Some(Command::SetQuota { of: QuotaOf::User(self.name.clone().into()), quota })
-    }
-
-    fn unknown_limits(&self) -> impl Iterator<Item = String> {
-        let unknown = self.limits.keys().filter(|name| *name != CONNECTIONS);
-        unknown.map(|limit| format!("user {}: limit {limit} is not known here", self.name))
-    }
-
     fn into_command(self) -> Result<Command, String> {
         let Self { name, password_hash, hashing_algorithm, tags, .. } = self;
         let prefix = HASHES.iter().find(|(known, _)| *known == hashing_algorithm).map(|(_, prefix)| *prefix);
@@ -274,10 +270,7 @@ impl User {
                 ));
             }
         };
-        let tags = match tags {
-            Tags::List(tags) => tags,
-            Tags::Text(text) => text.split(',').filter(|tag| !tag.is_empty()).map(str::to_owned).collect(),
-        };
+        let tags = tags.into_list();
         Ok(Command::PutUser {
             name: name.into(),
             password_hash: format!("{prefix}{password_hash}"),
@@ -328,44 +321,20 @@ pub(super) fn named(command: &Command) -> String {
         Command::Bind { vhost, exchange, key, .. } => {
             format!("binding {} of {} in {}", show(key), show(exchange), show(vhost))
         }
+        Command::SetParameter(parameter) => match &**parameter {
+            Parameter::Policy { vhost, name, .. } => format!("policy {} in {}", show(name), show(vhost)),
+            Parameter::Profile { vhost, .. } => format!("vhost {}", show(vhost)),
+            Parameter::Global { name, .. } => format!("global parameter {}", show(name)),
+        },
         _ => String::from("something"),
     }
 }
 
-pub(super) fn to_json(headers: &Headers) -> Map<String, Value> {
-    headers.iter().map(|(name, value)| (show(name).into_owned(), value_to_json(value))).collect()
-}
-
-fn value_to_json(value: &HeaderValue) -> Value {
-    match value {
-        HeaderValue::Void => Value::Null,
-        HeaderValue::Boolean(value) => (*value).into(),
-        HeaderValue::Integer(value) => (*value).into(),
-        HeaderValue::Float(value) => (*value).into(),
-        HeaderValue::Decimal { scale, value } => (f64::from(*value) / 10_f64.powi((*scale).into())).into(),
-        HeaderValue::Text(text) | HeaderValue::Binary(text) => show(text).into(),
-        HeaderValue::TimestampS(value) => (*value).into(),
-        HeaderValue::List(values) => values.iter().map(value_to_json).collect(),
-        HeaderValue::Table(headers) => Value::Object(to_json(headers)),
-    }
-}
-
-pub(super) fn from_json(fields: Map<String, Value>) -> Headers {
-    fields.into_iter().map(|(name, value)| (Bytes::from(name), value_from_json(value))).collect()
-}
-
-fn value_from_json(value: Value) -> HeaderValue {
-    match value {
-        Value::Null => HeaderValue::Void,
-        Value::Bool(value) => HeaderValue::Boolean(value),
-        Value::Number(number) => match number.as_i64() {
-            Some(number) => HeaderValue::Integer(number),
-            None => HeaderValue::Float(number.as_f64().unwrap_or_default()),
-        },
-        Value::String(text) => HeaderValue::Text(text.into()),
-        Value::Array(values) => HeaderValue::List(values.into_iter().map(value_from_json).collect()),
-        Value::Object(fields) => HeaderValue::Table(from_json(fields)),
-    }
+/// The arguments of a queue with the type that it got, as RabbitMQ shows them.
+pub(super) fn arguments_of(row: &GroupRow) -> Map<String, Value> {
+    let mut arguments = to_json(&row.arguments);
+    arguments.insert(String::from("x-queue-type"), QueueType::of(row.class).name().into());
+    arguments
 }
 
 #[cfg(test)]
@@ -384,7 +353,7 @@ mod tests {
         "vhosts": [{"name": "/", "description": "Default", "tags": [], "metadata": {}}, {"name": "lab"}],
         "permissions": [{"user": "ada", "vhost": "lab", "configure": "^a", "write": ".*", "read": ""}],
         "topic_permissions": [{"user": "ada", "vhost": "lab", "exchange": "amq.topic", "write": "^a", "read": "^b"}],
-        "parameters": [], "policies": [{"name": "p", "vhost": "/", "pattern": ".*", "definition": {}}],
+        "parameters": [], "policies": [{"name": "p", "vhost": "lab", "pattern": ".*", "definition": {"message-ttl": 9}}],
         "exchanges": [{"name": "x", "vhost": "lab", "type": "topic", "durable": true, "auto_delete": false, "internal": false, "arguments": {}}],
         "queues": [{"name": "q", "vhost": "lab", "durable": true, "auto_delete": false,
             "arguments": {"x-queue-type": "classic", "x-max-length": 7, "x-dead-letter-exchange": "x"}}],
@@ -395,7 +364,8 @@ mod tests {
         let definitions: Definitions = serde_json::from_str(file).unwrap();
         let (mut catalog, mut effects) = (Catalog::default(), Vec::new());
         catalog.apply(Stamp::default(), Command::NodeStarted { node: 1, partitions: 1 }, &mut effects);
-        let Wanted { mut commands, rights, left_out } = definitions.wanted(1);
+        catalog.apply(Stamp::default(), Command::RaiseLevel { level: braid_catalog::LEVEL }, &mut effects);
+        let Wanted { mut commands, rights, left_out } = definitions.wanted(&Catalog::default(), 1);
         commands.extend(rights.into_iter().map(|(user, vhost, rights)| {
             let rights = Some(Box::new(rights.applied_to(Rights::default())));
             Command::SetRights { user: user.into(), vhost: vhost.into(), rights }
@@ -410,9 +380,10 @@ mod tests {
     #[test]
     fn what_rabbitmq_exports_is_there_afterwards_and_comes_out_the_same() {
         let (catalog, left_out) = carry_out(FILE);
-        assert_eq!(left_out.len(), 3, "{left_out:?}");
+        assert_eq!(left_out.len(), 2, "{left_out:?}");
         let row = catalog.group(b"lab", b"q").unwrap();
         assert_eq!(row.options.settings.messages_max, Some(7));
+        assert_eq!(row.options.settings.message_ttl_ms, Some(9));
         let exported = serde_json::to_string(&Definitions::of(&catalog)).unwrap();
         let (again, left_out) = carry_out(&exported);
         assert_eq!(left_out, Vec::<String>::new());

@@ -19,7 +19,7 @@ pub struct GroupDocument {
     pub vhost: String,
     /// Its name.
     pub name: String,
-    /// `declared`, `shared` or `session`.
+    /// `declared`, `shared`, `session`, or `postponed`: that of a delaying exchange.
     pub kind: String,
     /// Storage class: `direct`, `memory`, `disk` or `quorum`.
     pub class: String,

@@ -76,7 +76,8 @@ impl Grants for Grantor {
 
     fn define(&self, wanted: Definitions) -> Pin<Box<dyn Future<Output = Vec<String>> + Send + '_>> {
         Box::pin(async {
-            let Wanted { commands, rights, mut left_out } = wanted.wanted(self.node.broker().node());
+            let Wanted { commands, rights, mut left_out } =
+                wanted.wanted(&self.node.catalog(), self.node.broker().node());
             for command in commands {
                 let what = named(&command);
                 if let Err(refusal) = self.node.define(command).await {

@@ -35,6 +35,11 @@ pub trait Inspect: Send + Sync {
     /// Name, kind (`counter` or `gauge`), help text and value of each counter.
     fn samples(&self) -> Pin<Box<dyn Future<Output = Vec<Sample>> + Send + '_>>;
 
+    /// Lines for `/metrics` that say the same, and more, under RabbitMQ's names.
+    fn rabbit_metrics(&self, _samples: &[Sample]) -> String {
+        String::new()
+    }
+
     /// How the node is.
     fn health(&self) -> Pin<Box<dyn Future<Output = Health> + Send + '_>>;
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use braid_broker::{GroupListing, PartitionHandle, Seats, Statistics};
+use braid_broker::{Figures, GroupListing, PartitionHandle, Seats, Statistics};
 use braid_catalog::{GroupKind, GroupRow, NodeState, Replicas, Rights, StorageClass};
 use braid_service::{Node, Secret, Stranger, show, shown_session};
 use braid_types::{Filter, GroupId, PartitionId, PartitionKind};
@@ -20,20 +20,32 @@ use crate::grant_documents::RightsWish;
 use crate::health::Health;
 use crate::inspect::{Inspect, Named, Sample};
 use crate::limits::{HEALTH_ANSWER_MS, HEALTH_COMMIT_MS, LISTING_MS};
+use crate::rabbit_metrics;
 use crate::users::{Change, Users};
+use crate::vitals::Pulse;
 
 /// A view of a node.
 #[derive(Debug)]
 pub struct Inspection {
     node: Arc<Node>,
     is_ready: AtomicBool,
+    pulse: Pulse,
 }
 
 impl Inspection {
     /// A view of a node that takes no clients yet.
     #[must_use]
     pub fn new(node: Arc<Node>) -> Self {
-        Self { node, is_ready: AtomicBool::new(false) }
+        Self { node, is_ready: AtomicBool::new(false), pulse: Pulse::new() }
+    }
+
+    /// The node listens at `address`; `name` is that of the setting.
+    pub fn note_listener(&self, name: &str, address: std::net::SocketAddr) {
+        self.pulse.note_listener(name, address);
+    }
+
+    pub(crate) fn pulse(&self) -> &Pulse {
+        &self.pulse
     }
 
     /// The node takes clients from now on, or does not any more.
@@ -122,7 +134,7 @@ impl Inspection {
                 name = share.clone();
             }
             let is_meant = |row: &&Arc<GroupRow>| match &row.kind {
-                GroupKind::Declared => row.name == name,
+                GroupKind::Declared | GroupKind::Postponed { .. } => row.name == name,
                 GroupKind::Shared { share, .. } => *share == name,
             };
             let bound = |row: &Arc<GroupRow>| {
@@ -210,6 +222,10 @@ impl Inspect for Inspection {
         Box::pin(self.all_samples())
     }
 
+    fn rabbit_metrics(&self, samples: &[Sample]) -> String {
+        rabbit_metrics::aggregated(&self.node, &self.pulse.vitals(&self.node), samples)
+    }
+
     fn health(&self) -> Pin<Box<dyn Future<Output = Health> + Send + '_>> {
         Box::pin(self.look_at_health())
     }
@@ -291,10 +307,10 @@ impl Inspection {
 
     async fn all_samples(&self) -> Vec<Sample> {
         let broker = self.node.broker();
-        let (mut ready, mut unacked) = (0, 0);
+        let (mut ready, mut unacked, mut members) = (0, 0, 0);
         for partition in broker.all_partitions() {
             let here = partition.totals().await;
-            (ready, unacked) = (ready + here.ready, unacked + here.unacked);
+            (ready, unacked, members) = (ready + here.ready, unacked + here.unacked, members + here.members);
         }
         let mut samples = broker.counters.samples();
         samples.extend(broker.log_statistics().iter().flat_map(log_samples));
@@ -302,6 +318,7 @@ impl Inspection {
             match *name {
                 "messages_ready" => *value = ready,
                 "messages_unacked" => *value = unacked,
+                "members" => *value = members,
                 "bodies_held_bytes" => *value = broker.memory.held_bytes() as u64,
                 "retained_messages" => *value = broker.retained.count() as u64,
                 "sessions_kept" => *value = self.node.sessions_kept() as u64,
@@ -394,6 +411,7 @@ fn session(vhost: &[u8], client: &[u8], partition: PartitionId, leader: u64) -> 
         delayed: 0,
         unacked: 0,
         members: Vec::new(),
+        figures: Figures::default(),
     }
 }
 
@@ -404,6 +422,7 @@ fn listing(row: &GroupRow) -> GroupListing {
         kind: match row.kind {
             GroupKind::Declared => "declared",
             GroupKind::Shared { .. } => "shared",
+            GroupKind::Postponed { .. } => "postponed",
         },
         class: match row.class {
             StorageClass::Direct => "direct",
@@ -419,5 +438,6 @@ fn listing(row: &GroupRow) -> GroupListing {
         delayed: 0,
         unacked: 0,
         members: Vec::new(),
+        figures: Figures::default(),
     }
 }

@@ -20,14 +20,21 @@ mod groups;
 mod health;
 mod inspect;
 mod inspection;
+mod json;
 mod limits;
 mod management;
 mod metrics;
+mod page;
+mod parameters;
+mod process;
 mod query;
+mod rabbit_metrics;
 mod rewound;
 mod rights;
 mod users;
 mod varz;
+mod vhost_document;
+mod vitals;
 
 use std::{borrow::Borrow, future::Future, net::SocketAddr, pin::pin, sync::Arc, time::Duration};
 
@@ -207,6 +214,7 @@ impl HttpService {
         let routes = TowerToHyperService::new(self.routes.clone());
         let service = hyper::service::service_fn(move |mut request: hyper::Request<hyper::body::Incoming>| {
             request.extensions_mut().insert(stranger.clone());
+            management::tidy_path(request.uri_mut());
             routes.call(request)
         });
         let connection = hyper::server::conn::http1::Builder::new()

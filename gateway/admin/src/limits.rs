@@ -41,3 +41,6 @@ pub(crate) const AGENT_MS: u64 = 20_000;
 
 /// Messages that one request takes from a queue, at most.
 pub(crate) const MESSAGES_AT_ONCE_MAX: usize = 1_000;
+
+/// How long a listing waits for the tasks of connections, in milliseconds: less than other nodes wait for the listing.
+pub(crate) const REPORT_MS: u64 = 1_500;

@@ -2,33 +2,44 @@
 //! test suites of clients.
 //!
 //! What changes a queue, an exchange or a binding, or touches messages, is asked as an AMQP client of the same user would ask it
-//! ([`agent`]): with its rights, and the same refusals. What this broker does not have (policies, parameters, channels) is
-//! refused, never answered as if it were empty because nobody made any.
+//! ([`agent`]): with its rights, and the same refusals. What this broker does not have (federation, shovels, tracing) is
+//! refused by name.
 
 mod agent;
 mod bindings;
 mod body;
 mod caller;
 mod checks;
+mod client_document;
 mod clients;
 mod exchanges;
+mod figures;
+mod inquiry;
 mod listing;
 mod messages;
 mod overview;
 mod people;
+mod policies;
 mod queues;
+mod scope;
+mod settings;
 mod trouble;
+mod vhosts;
 mod view;
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use axum::{
     Router,
     extract::DefaultBodyLimit,
+    http::Uri,
     middleware,
-    routing::{delete, get, post, put},
+    routing::{delete, get, post},
 };
+use braid_catalog::PolicyKind;
 use braid_service::Node;
+use braid_types::Traffic;
 
 use self::view::Management;
 use crate::{Inspection, limits::DEFINITIONS_BYTES_MAX};
@@ -36,36 +47,64 @@ use crate::{Inspection, limits::DEFINITIONS_BYTES_MAX};
 /// All pages below `/api`.
 pub(crate) fn routes(node: &Arc<Node>, inspection: &Arc<Inspection>) -> Router {
     let management = Management::new(node, inspection);
+    management.answer_others();
+    tokio::spawn(beat(Arc::downgrade(inspection), Arc::clone(&node.broker().counters)));
+    let admit = middleware::from_fn_with_state(management.clone(), caller::admit);
     let pages = Router::new()
+        .merge(clients::routes())
+        .merge(vhosts::routes())
+        .merge(settings::routes())
+        .merge(policies::routes("/policies", PolicyKind::Ordinary))
+        .merge(policies::routes("/operator-policies", PolicyKind::Operator))
         .merge(of_broker())
         .merge(of_queues())
         .merge(of_people())
         .fallback(trouble::no_page)
         .method_not_allowed_fallback(trouble::no_method)
         .layer(DefaultBodyLimit::max(usize::try_from(DEFINITIONS_BYTES_MAX).unwrap_or(usize::MAX)))
-        .layer(middleware::from_fn_with_state(management.clone(), caller::admit))
-        .with_state(management);
-    Router::new().nest("/api", pages)
+        .layer(admit.clone());
+    Router::new()
+        .nest("/api", pages)
+        .route("/metrics/{endpoint}", get(overview::metrics).layer(admit))
+        .with_state(management)
+}
+
+/// Tools write paths below `/api` with a slash at the end, and the default exchange as nothing between two.
+pub(crate) fn tidy_path(uri: &mut Uri) {
+    let path = uri.path();
+    if path.starts_with("/api/") && (path.ends_with('/') || path.ends_with("//publish")) {
+        let path = path.trim_end_matches('/').replace("//publish", "/amq.default/publish");
+        if let Ok(tidy) = format!("{path}?{}", uri.query().unwrap_or_default()).parse() {
+            *uri = tidy;
+        }
+    }
+}
+
+/// Has the counters of the node looked at after each stretch of time, for their rates.
+async fn beat(inspection: Weak<Inspection>, counters: Arc<braid_broker::Counters>) {
+    while inspection.upgrade().map(|inspection| inspection.pulse().beat(&counters)).is_some() {
+        tokio::time::sleep(Duration::from_millis(Traffic::STRETCH_MS)).await;
+    }
 }
 
 fn of_broker() -> Router<Management> {
     Router::new()
         .route("/overview", get(overview::overview))
         .route("/version", get(overview::version))
-        .route("/cluster-name", get(overview::cluster_name))
+        .route("/feature-flags", get(overview::none))
+        .route("/deprecated-features", get(overview::none))
+        .route("/deprecated-features/used", get(overview::none))
+        .route("/extensions", get(overview::none))
         .route("/nodes", get(overview::nodes))
-        .route("/nodes/{name}", get(overview::node))
-        .route("/connections", get(clients::connections))
-        .route("/connections/{name}", get(clients::connection).delete(clients::close))
-        .route("/vhosts/{vhost}/connections", get(clients::connections_of))
-        .route("/consumers", get(clients::consumers))
-        .route("/consumers/{vhost}", get(clients::consumers_of))
-        .route("/definitions", get(people::export).post(people::import))
+        .route("/nodes/{name}", get(overview::nodes))
         .route("/aliveness-test/{vhost}", get(checks::ready))
-        .route("/healthchecks/node/", get(checks::ready))
+        .route("/healthchecks/node", get(checks::ready))
         .route("/healthchecks/node/{name}", get(checks::ready))
         .route("/health/checks/alarms", get(checks::alarms))
-        .route("/health/checks/local-alarms", get(checks::alarms))
+        .route("/health/checks/local-alarms", get(checks::local_alarms))
+        .route("/health/checks/is-in-service", get(checks::ready))
+        .route("/health/checks/port-listener/{port}", get(checks::port))
+        .route("/health/checks/protocol-listener/{protocols}", get(checks::protocols))
         .route("/health/checks/ready-to-serve-clients", get(checks::ready))
         .route("/health/checks/virtual-hosts", get(checks::ready))
         .route("/health/checks/node-is-quorum-critical", get(checks::quorum))
@@ -75,6 +114,7 @@ fn of_queues() -> Router<Management> {
     let (to_queue, to_exchange) = ("/bindings/{vhost}/e/{source}/q/{name}", "/bindings/{vhost}/e/{source}/e/{name}");
     Router::new()
         .route("/queues", get(queues::all))
+        .route("/queues/detailed", get(queues::all))
         .route("/queues/{vhost}", get(queues::of_vhost))
         .route("/queues/{vhost}/{name}", get(queues::one).put(queues::declare).delete(queues::delete))
         .route("/queues/{vhost}/{name}/contents", delete(queues::purge))
@@ -90,8 +130,11 @@ fn of_queues() -> Router<Management> {
         .route("/bindings/{vhost}", get(bindings::of_vhost))
         .route(to_queue, get(bindings::between_queue).post(bindings::bind_queue))
         .route(to_exchange, get(bindings::between_exchanges).post(bindings::bind_exchange))
-        .route(&format!("{to_queue}/{{properties}}"), delete(bindings::unbind_queue))
-        .route(&format!("{to_exchange}/{{properties}}"), delete(bindings::unbind_exchange))
+        .route(&format!("{to_queue}/{{properties}}"), get(bindings::one_to_queue).delete(bindings::unbind_queue))
+        .route(
+            &format!("{to_exchange}/{{properties}}"),
+            get(bindings::one_to_exchange).delete(bindings::unbind_exchange),
+        )
 }
 
 fn of_people() -> Router<Management> {
@@ -100,12 +143,17 @@ fn of_people() -> Router<Management> {
         .route("/users", get(people::users))
         .route("/users/bulk-delete", post(people::delete_users))
         .route("/users/{name}", get(people::user).put(people::put_user).delete(people::delete_user))
-        .route("/users/{name}/permissions", get(people::permissions_of_user))
+        .route("/users/without-permissions", get(people::users_without_permissions))
+        .route("/users/{user}/permissions", get(people::permissions))
+        .route("/users/{user}/topic-permissions", get(people::topic_permissions))
+        .route("/vhosts/{vhost}/permissions", get(people::permissions))
+        .route("/vhosts/{vhost}/topic-permissions", get(people::topic_permissions))
         .route("/permissions", get(people::permissions))
         .route("/permissions/{vhost}/{name}", get(people::permission).put(people::permit).delete(people::forbid))
         .route("/topic-permissions", get(people::topic_permissions))
-        .route("/topic-permissions/{vhost}/{name}", put(people::permit_topics).delete(people::forbid_topics))
-        .route("/vhosts", get(people::vhosts))
-        .route("/vhosts/{name}", get(people::vhost).put(people::put_vhost).delete(people::delete_vhost))
-        .route("/vhosts/{name}/permissions", get(people::permissions_of_vhost))
+        .route(
+            "/topic-permissions/{vhost}/{user}",
+            get(people::topic_permissions).put(people::permit_topics).delete(people::forbid_topics),
+        )
+        .route("/topic-permissions/{vhost}/{user}/{name}", delete(people::forbid_topics))
 }

@@ -193,6 +193,7 @@ fn group(vhost: &str, name: &str) -> GroupListing {
         leader: 1,
         epoch: 1,
         delayed: 0,
+        figures: braid_broker::Figures::default(),
         is_away: false,
         ready: 5,
         unacked: 2,
@@ -358,7 +359,7 @@ async fn of_rights_only_what_is_given_changes() {
     let [rights] = &document.rights[..] else { panic!("{document:?}") };
     assert_eq!((rights.configure.as_str(), rights.write.as_str(), rights.read.as_str()), ("", "b", "^a$"));
     assert_eq!((send("DELETE", path, "").await, send("DELETE", path, "").await), (204, 404));
-    let definitions = format!("{{\"users\": [], \"global_parameters\": {:?}}}", "x".repeat(100_000));
+    let definitions = format!("{{\"users\": [], \"explanation\": {:?}}}", "x".repeat(100_000));
     assert_eq!(send("POST", "/v1/definitions", &definitions).await, 200, "larger than other bodies");
     assert_eq!(send("POST", "/v1/definitions", "[]").await, 400);
     assert_eq!(send("PUT", "/v1/quotas", r#"{"of":"user","name":"ada","connections":3}"#).await, 204);

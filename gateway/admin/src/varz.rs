@@ -9,7 +9,7 @@ use axum::{
 };
 use serde_json::{Map, Value};
 
-use super::{groups::json, health::Health, inspect::Inspect, metrics::resident_bytes};
+use super::{groups::json, health::Health, inspect::Inspect, process::resident_bytes};
 
 /// Names there, and those of our counters.
 const NAMES: [(&str, &str); 4] = [

@@ -1,7 +1,7 @@
 //! What became of messages that no group keeps: each connection's endpoint has its tally, the node has the sum.
 
 use braid_broker::{ConnectionInfo, Counters};
-use braid_types::Tally;
+use braid_types::{Endpoint, Tally};
 
 /// The tally of a connection, as far as the node has counted it.
 #[derive(Debug, Default)]
@@ -10,8 +10,13 @@ pub(crate) struct Account {
 }
 
 impl Account {
-    /// Adds what is new in `now` to the node's counters.
-    pub(crate) fn count(&mut self, now: Tally, counters: &Counters, info: &ConnectionInfo) {
+    /// Adds what is new at the endpoint to the node's counters.
+    pub(crate) fn count(&mut self, endpoint: &mut impl Endpoint, counters: &Counters, info: &ConnectionInfo) {
+        if let Some(activity) = endpoint.take_activity() {
+            let happened = counters.activity.iter().zip(activity.0).filter(|(_, times)| *times > 0);
+            happened.for_each(|(counter, times)| counter.add(times.into()));
+        }
+        let now = endpoint.tally();
         if now == self.counted {
             return;
         }

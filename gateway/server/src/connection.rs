@@ -10,7 +10,7 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
-use braid_broker::{Broker, Item, Mailbox};
+use braid_broker::{Broker, ConnectionReport, Item, Mailbox};
 use braid_service::{Connected, Service};
 use braid_types::{CloseReason, Endpoint, Event, Timestamp};
 use bytes::{Bytes, BytesMut};
@@ -65,7 +65,7 @@ enum Woken {
     Socket(Ready),
     Timer,
     Memory,
-    Close,
+    Called,
     Stop,
 }
 
@@ -124,12 +124,13 @@ impl<E: Endpoint> ConnectionTask<E> {
 
     async fn end(mut self: Box<Self>) {
         let now = self.broker.clock.now();
+        self.mailbox.end_reports();
         self.service.stop_delivering();
         self.endpoint.handle(now, Event::ConnectionLost);
         while let Some(request) = self.endpoint.poll_request() {
             self.service.request(now, request);
         }
-        self.account.count(self.endpoint.tally(), &self.broker.counters, self.mailbox.info());
+        self.account.count(&mut self.endpoint, &self.broker.counters, self.mailbox.info());
         let Self { endpoint, mut socket, service, items, .. } = *self;
         service.end(items).await;
         if endpoint.is_left_to_peer() {
@@ -145,6 +146,7 @@ impl<E: Endpoint> ConnectionTask<E> {
         let mut timer = std::pin::pin!(tokio::time::sleep(Duration::from_secs(0)));
         let (mut armed, mut ends_at): (Option<Timestamp>, Option<Timestamp>) = (None, None);
         let mut now = self.broker.clock.now();
+        let connected_at = now;
         if !self.input.is_empty() {
             self.endpoint.receive(now, &mut self.input);
         }
@@ -194,17 +196,28 @@ impl<E: Endpoint> ConnectionTask<E> {
                         self.endpoint.handle_timeout(now);
                     }
                 }
-                Woken::Close => {
-                    if !self.hear_last(now)? {
+                Woken::Called => {
+                    if !self.answer_call(now, connected_at)? {
                         return Ok(());
-                    }
-                    if let Some(close) = self.mailbox.take_close() {
-                        self.endpoint.handle(now, close);
                     }
                 }
                 Woken::Stop => ends_at = self.hear_of_end(now, *stop.borrow_and_update()),
             }
         }
+    }
+
+    /// Somebody wants a report, or the end of the connection. Returns false at the end of the stream.
+    fn answer_call(&mut self, now: Timestamp, connected_at: Timestamp) -> std::io::Result<bool> {
+        self.mailbox.report(|| {
+            let (is_held_back, endpoint) = (self.told_held_back.is_some(), self.endpoint.report());
+            ConnectionReport { connected_at, is_held_back, endpoint, ..self.socket.report() }
+        });
+        let Some(close) = self.mailbox.take_close() else { return Ok(true) };
+        let goes_on = self.hear_last(now)?;
+        if goes_on {
+            self.endpoint.handle(now, close);
+        }
+        Ok(goes_on)
     }
 
     /// The node has come closer to its end. Returns when this connection has to be over.
@@ -263,7 +276,7 @@ impl<E: Endpoint> ConnectionTask<E> {
             let took = self.take_items(now);
             self.has_more = !self.drive(now);
             self.service.end_round();
-            self.account.count(self.endpoint.tally(), &self.broker.counters, self.mailbox.info());
+            self.account.count(&mut self.endpoint, &self.broker.counters, self.mailbox.info());
             if self.endpoint.is_behind() != self.is_behind {
                 self.is_behind = !self.is_behind;
                 self.mailbox.set_behind(self.is_behind);
@@ -390,7 +403,7 @@ impl<E: Endpoint> ConnectionTask<E> {
         let watches_memory = waits_for_room || self.service.waits_for_intake();
         tokio::select! {
             biased;
-            () = self.mailbox.close_requested() => Ok(Woken::Close),
+            () = self.mailbox.called() => Ok(Woken::Called),
             () = self.mailbox.notified(), if takes_items => Ok(Woken::Mailbox),
             ready = self.socket.ready(interest) => ready.map(Woken::Socket),
             () = timer, if is_armed => Ok(Woken::Timer),

@@ -121,6 +121,7 @@ pub(crate) async fn serve(loaded: Loaded, herald: Herald) -> Result<(), ServerEr
         let Some(takes) = taken_by(key).filter(|_| certificates.is_some() || !Listen::needs_tls(key)) else { continue };
         let name = key.strip_prefix("listen.").unwrap_or(key);
         for listener in bind(herald, name, key, addresses)? {
+            listener.local_addr().into_iter().for_each(|address| inspection.note_listener(name, address));
             tokio::spawn(acceptor.clone().serve(listener, takes));
         }
     }
@@ -128,6 +129,7 @@ pub(crate) async fn serve(loaded: Loaded, herald: Herald) -> Result<(), ServerEr
         tokio::spawn(certificates.follow());
     }
     for listener in for_http {
+        listener.local_addr().into_iter().for_each(|address| inspection.note_listener("http", address));
         tokio::spawn(http.clone().serve(listener, stopping(stopped.clone())));
     }
     inspection.set_ready(true);

@@ -7,6 +7,7 @@ mod stream;
 use std::io::{self, ErrorKind, IoSlice};
 use std::time::Duration;
 
+use braid_broker::ConnectionReport;
 use braid_types::Transmit;
 use bytes::BytesMut;
 use tokio::io::{Interest, Ready};
@@ -21,17 +22,19 @@ pub(crate) use self::stream::Stream;
 pub(crate) struct Socket {
     stream: Stream,
     frames: Option<Box<Frames>>,
+    read_bytes: u64,
+    written_bytes: u64,
 }
 
 impl Socket {
     /// The client speaks its protocol in it as it is.
     pub(crate) fn bare(stream: Stream) -> Self {
-        Self { stream, frames: None }
+        Self { stream, frames: None, read_bytes: 0, written_bytes: 0 }
     }
 
     /// The client speaks its protocol in WebSocket frames.
     pub(crate) fn web(stream: Stream) -> Self {
-        Self { stream, frames: Some(Box::default()) }
+        Self { frames: Some(Box::default()), ..Self::bare(stream) }
     }
 
     /// Waits until there may be something to do. Cancel safe.
@@ -59,6 +62,7 @@ impl Socket {
         while !self.is_closed() {
             let before = buffer.len();
             let read = self.stream.receive(buffer)?;
+            self.read_bytes += read as u64;
             if read == 0 || self.frames.is_none() {
                 return Ok(read);
             }
@@ -120,6 +124,7 @@ impl Socket {
             match self.stream.send(pieces.get(..count).unwrap_or_default()) {
                 Ok(written) => {
                     transmit.advance(self.frames.as_mut().map_or(written, |frames| frames.sent(written)));
+                    self.written_bytes += written as u64;
                     has_written = true;
                 }
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(has_written),
@@ -135,6 +140,17 @@ impl Socket {
     /// Something was taken from the transmit and has not left yet, or is to be said besides it.
     pub(crate) fn has_rest(&self) -> bool {
         self.stream.has_rest() || self.frames.as_ref().is_some_and(|frames| frames.has_rest())
+    }
+
+    /// What listings show of it.
+    pub(crate) fn report(&self) -> ConnectionReport {
+        ConnectionReport {
+            local: self.stream.tcp().local_addr().ok(),
+            is_secured: self.stream.tls().is_some(),
+            read_bytes: self.read_bytes,
+            written_bytes: self.written_bytes,
+            ..ConnectionReport::default()
+        }
     }
 
     /// The system's word on what broke it.

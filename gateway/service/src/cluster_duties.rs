@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
 use crate::former_life;
+use crate::inquiries::Inquiries;
 use crate::limits::{LEAVING_LOOK_MS, LEAVING_MS};
 use crate::standing::Clients;
 
@@ -23,12 +24,31 @@ pub struct ClusterDuties {
     broker: Arc<Broker>,
     clients: Arc<Clients>,
     left: Arc<Notify>,
+    inquiries: Arc<Inquiries>,
     data_dir: Arc<Path>,
 }
 
 impl ClusterDuties {
-    pub(crate) fn new(meta: Meta, broker: Arc<Broker>, clients: Arc<Clients>, data_dir: &Path) -> Self {
-        Self { meta, broker, clients, left: Arc::default(), data_dir: Arc::from(data_dir) }
+    pub(crate) fn new(
+        meta: Meta,
+        broker: Arc<Broker>,
+        clients: Arc<Clients>,
+        inquiries: Arc<Inquiries>,
+        data_dir: &Path,
+    ) -> Self {
+        Self { meta, broker, clients, left: Arc::default(), inquiries, data_dir: Arc::from(data_dir) }
+    }
+
+    /// The way to the administration of other nodes.
+    #[must_use]
+    pub fn inquiries(&self) -> &Inquiries {
+        &self.inquiries
+    }
+
+    /// Bytes that are free on this node's disk, where the system tells.
+    #[must_use]
+    pub fn disk_free_bytes(&self) -> Option<u64> {
+        braid_log::disk::size_and_free_bytes(&self.data_dir).ok().map(|(_, free_bytes)| free_bytes)
     }
 
     /// The nodes of the cluster with the groups that each leads, and who votes and leads.

@@ -28,6 +28,7 @@ pub(crate) fn delivery(message: Arc<Message>, subscription: SubscriptionId, prot
         redelivered: false,
         retained: false,
         delivery_count: 0,
+        acquired_count: 0,
     }
 }
 

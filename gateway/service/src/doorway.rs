@@ -10,15 +10,27 @@ use braid_proto::peer::declined::Reason;
 use braid_proto::peer::{Declined, answer, question};
 use futures_util::future::BoxFuture;
 
+use crate::inquiries::Inquiries;
+
 /// The way in for other nodes.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Doorway {
     meta: OnceLock<Meta>,
     quorums: OnceLock<Arc<Quorums>>,
     broker: OnceLock<Arc<Broker>>,
+    inquiries: Arc<Inquiries>,
 }
 
 impl Doorway {
+    pub(crate) fn new(inquiries: Inquiries) -> Self {
+        let (meta, quorums, broker) = Default::default();
+        Self { meta, quorums, broker, inquiries: Arc::new(inquiries) }
+    }
+
+    pub(crate) fn inquiries(&self) -> Arc<Inquiries> {
+        Arc::clone(&self.inquiries)
+    }
+
     /// Questions about the catalog are answered from now on.
     pub(crate) fn open_catalog(&self, meta: &Meta) {
         if self.meta.set(meta.clone()).is_err() {
@@ -50,6 +62,10 @@ impl Host for Doorway {
                     let Some(quorums) = self.quorums.get() else { return unavailable(String::from("the node starts")) };
                     let answer = quorums.answer(message).await;
                     answer.map_or_else(|error| unavailable(error.to_string()), answer::About::Raft)
+                }
+                question::About::Inquiry(inquiry) if !meta.catalog().was_forgotten(from.node) => {
+                    let answer = self.inquiries.answer(inquiry).await;
+                    answer.map_or_else(|| unavailable(String::from("nobody answers that")), answer::About::Inquiry)
                 }
                 about => meta.answer(from, about).await,
             }

@@ -110,11 +110,17 @@ impl Sink {
         let own = |row: &GroupRow| broker.partition(row.partition).filter(|_| is_own(row));
         match effect {
             Effect::GroupCreated(row) | Effect::GroupChanged(row) => {
-                if let (Some(partition), Some(settings)) = (own(row), settings(row)) {
-                    partition.follow_catalog(Command::CreateGroup { group: row.id, settings: Box::new(settings) });
+                let is_new = matches!(effect, Effect::GroupCreated(_));
+                broker.counters.groups_created_total.add((is_new && row.leader == broker.node()).into());
+                if let (Some(partition), Some(settings)) = (own(row), settings(row).map(Box::new)) {
+                    partition.follow_catalog(Command::CreateGroup { group: row.id, settings: settings.clone() });
+                    if !is_new {
+                        partition.follow_catalog(Command::Configure { group: row.id, settings });
+                    }
                 }
             }
             Effect::GroupDeleted(row) => {
+                broker.counters.groups_deleted_total.add((row.leader == broker.node()).into());
                 let command = Command::DeleteGroup { group: row.id, if_unused: false, if_empty: false };
                 if let Some(partition) = own(row) {
                     partition.follow_catalog(command);

@@ -5,11 +5,12 @@
 //! Invariant: when a commit is answered, this node has applied it, and filtered subscriptions whose answer it changed have
 //! moved (promise P4).
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use braid_broker::Broker;
-use braid_catalog::{Catalog, Command, GroupRow, Reply, StorageClass, refusals};
+use braid_catalog::{Catalog, Command, GroupRow, Reply, StorageClass, refusals, retired_arguments};
 use braid_cluster::Meta;
 use braid_machine::Refused;
 use braid_types::{
@@ -53,12 +54,14 @@ pub(crate) struct Groups {
     mover: OnceLock<Weak<dyn Mover>>,
     /// Groups that go with their connection.
     exclusive: DashMap<ConnectionId, HashSet<GroupId>>,
+    /// All nodes know the groups with ids up to this one.
+    known_everywhere: AtomicU64,
 }
 
 impl Groups {
     pub(crate) fn new(broker: Arc<Broker>, meta: Meta, changes: mpsc::UnboundedReceiver<Change>) -> Self {
         let (mover, exclusive) = (OnceLock::new(), DashMap::new());
-        Self { broker, meta, changes: Mutex::new(changes), mover, exclusive }
+        Self { broker, meta, changes: Mutex::new(changes), mover, exclusive, known_everywhere: AtomicU64::new(0) }
     }
 
     /// Says who moves filtered subscriptions.
@@ -84,14 +87,46 @@ impl Groups {
 
     /// Commits a change of the catalog.
     pub(crate) async fn commit(&self, command: Command) -> Result<Reply, Refusal> {
+        match self.foresee(&command) {
+            Some(Reply::Refused(refusal)) => return Err(refusal),
+            Some(reply) => return Ok(reply),
+            None => {}
+        }
         let reply = self.meta.propose(command).await.map_err(|error| {
             tracing::error!(%error, "the catalog did not take a command");
             Refusal::new(RefusalKind::Unavailable, format!("the catalog is not available: {error}"))
         })?;
         self.move_shares();
+        if let Reply::Declared { row, created } = &reply {
+            self.known_everywhere.fetch_max(row.id.0, Ordering::Relaxed);
+            for argument in retired_arguments(&row.arguments).filter(|_| *created) {
+                tracing::info!(group = ?show(&row.name), argument, "an argument of a new queue has no effect here");
+            }
+        }
         match reply {
             Reply::Refused(refusal) => Err(refusal),
             reply => Ok(reply),
+        }
+    }
+
+    /// Declaring again what is there needs no commit, if all nodes are known to have it (promise P4).
+    fn foresee(&self, command: &Command) -> Option<Reply> {
+        let catalog = self.meta.catalog();
+        catalog.foresee(command).filter(|reply| match reply {
+            Reply::Declared { row, .. } => row.id.0 <= self.known_everywhere.load(Ordering::Relaxed),
+            Reply::Refused(_) => true,
+            _ => catalog.members().count() == 1,
+        })
+    }
+
+    /// A group that expires counts as used when it is declared again. The catalog is held, so that its deletion comes after this.
+    fn renew(&self, group: GroupId) {
+        let catalog = self.meta.catalog();
+        if let Some(row) = catalog.group_by_id(group).filter(|row| row.options.settings.expires_ms.is_some())
+            && let Some(partition) = self.broker.partition(row.partition)
+        {
+            // A group that is there keeps its settings.
+            partition.command(braid_machine::Command::CreateGroup { group, settings: Box::default() });
         }
     }
 
@@ -117,7 +152,7 @@ impl Groups {
                 suffix: random(),
                 node: self.broker.node(),
             };
-            self.make(command).await?
+            self.make(command).await.inspect(|row| self.renew(row.id))?
         };
         self.check_there(&row)?;
         if row.class == StorageClass::Quorum {
@@ -131,7 +166,7 @@ impl Groups {
             None => Vec::new(),
         };
         let (message_count, consumer_count) =
-            inspected.first().map_or((0, 0), |(_, inspected)| (inspected.ready, inspected.members.len()));
+            inspected.first().map_or((0, 0), |(_, inspected)| (inspected.ready, inspected.figures.present_members));
         let consumer_count = u32::try_from(consumer_count).unwrap_or(u32::MAX);
         Ok(Completion::Declared { name: row.name.clone(), message_count, consumer_count })
     }
@@ -186,6 +221,7 @@ impl Groups {
         if_empty: bool,
     ) -> Result<Completion, Refusal> {
         let message_count = match self.find(caller, name) {
+            Ok(row) if row.is_postponed() => return Err(refusals::postponed_group(name, &caller.vhost)),
             Ok(row) => self.remove(row.id, if_unused, if_empty).await?,
             Err(refusal) if refusal.kind == RefusalKind::NotFound => 0,
             Err(refusal) => return Err(refusal),
@@ -219,6 +255,15 @@ impl Groups {
             partition.follow_catalog(braid_machine::Command::CreateGroup { group, settings: Box::new(settings) });
         }
         committed.map(|_| message_count)
+    }
+
+    /// Deletes those of these auto-delete groups that have no member left.
+    pub(crate) async fn remove_unused(self: Arc<Self>, groups: Vec<GroupId>) {
+        for group in groups {
+            if let Err(refusal) = self.remove(group, true, false).await {
+                tracing::debug!(%refusal, "an auto-delete group stays");
+            }
+        }
     }
 
     /// A replicated partition is to be led here.
@@ -274,14 +319,19 @@ impl Groups {
         }
         let command = Command::DeclareExchange {
             vhost: caller.vhost.clone(),
-            name: request.name,
+            name: request.name.clone(),
             kind: request.kind,
             durable: request.durable,
             auto_delete: request.auto_delete,
             internal: request.internal,
             arguments: request.arguments,
         };
-        self.commit(command).await.map(|_| Completion::Done)
+        self.commit(command).await?;
+        let postponed = self.catalog().postponed(&caller.vhost, &request.name).map(|row| row.partition);
+        if let Some(partition) = postponed {
+            self.replicated(partition).await;
+        }
+        Ok(Completion::Done)
     }
 
     /// Whether an exchange may be published to.

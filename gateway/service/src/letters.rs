@@ -4,16 +4,18 @@
 //! of them have confirmed it; one that is refused, or matches nothing, is tried again. Either way it waits in its group
 //! until then, so nothing is lost on the way, and the number of letters under way is bounded by the partitions.
 //!
+//! A message whose time has come at a delaying exchange is a letter too: it is routed from that exchange on, as it was.
+//!
 //! Invariant: a letter is never put into a group that it died in before, in a circle that nobody rejected it in.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use braid_broker::{Answer, Broker, DeadLetter};
-use braid_catalog::{DeadLetterStrategy, DeadLetterTarget, GroupRow};
-use braid_machine::{Command, Reply};
-use braid_types::{Address, Death, GroupId, Message, Protocol, Refusal, RefusalKind};
-use bytes::Bytes;
+use braid_catalog::{DELAY_HEADER, DeadLetterStrategy, DeadLetterTarget, GroupKind, GroupRow, delay_ms};
+use braid_machine::{Command, PublishIdentity, Reply};
+use braid_types::{Address, Death, GroupId, HeaderValue, Message, Protocol, Refusal, RefusalKind, Timestamp};
+use bytes::{Bytes, BytesMut};
 use hashbrown::HashSet;
 use smallvec::smallvec;
 use tokio::sync::{mpsc, oneshot};
@@ -78,6 +80,9 @@ impl Letters {
     /// Routes a letter and hands it to its targets.
     fn publish(&self, letter: &DeadLetter) -> Sent {
         let Some(row) = self.groups.catalog().group_by_id(letter.group).cloned() else { return Sent::Done };
+        if let GroupKind::Postponed { exchange } = &row.kind {
+            return self.publish_postponed(&row.vhost, exchange, letter);
+        }
         let Some(target) = &row.options.dead_letters else { return Sent::Done };
         let is_kept = target.strategy == DeadLetterStrategy::AtLeastOnce;
         let (dead, routes) = match self.route(&row, letter, target) {
@@ -107,6 +112,22 @@ impl Letters {
         if waiting.is_empty() { Sent::Done } else { Sent::Waits(waiting) }
     }
 
+    /// Routes a message whose time has come. Its targets know it by its place in the log, so that they store it once however often
+    /// it is tried.
+    fn publish_postponed(&self, vhost: &Bytes, exchange: &Bytes, letter: &DeadLetter) -> Sent {
+        let message = Arc::new(after_waiting(&letter.message, self.broker.clock.now()));
+        let routes = self.publisher.find(vhost, &message, Some(exchange)).unwrap_or_default();
+        self.broker.counters.messages_unroutable_total.add(routes.is_empty().into());
+        let token = format!("delayed {} {} {}", letter.group.0, letter.id.index.0, letter.id.position).into();
+        let (identity, mut waiting) = (PublishIdentity::Token { token }, Vec::new());
+        self.publisher.hand_out(&routes, &routes.stored_in(message.publisher), &message, Some(&identity), || {
+            let (answer, reply) = oneshot::channel();
+            waiting.push(reply);
+            Answer::Once(answer)
+        });
+        Sent::Waits(waiting)
+    }
+
     /// Where a letter goes; something matches.
     fn route(
         &self,
@@ -115,7 +136,7 @@ impl Letters {
         target: &DeadLetterTarget,
     ) -> Result<(braid_types::Republication, Routes), Refusal> {
         let dead = address(row, letter, target, self.broker.clock.now().0 / 1_000)?;
-        let routes = self.publisher.find(&row.vhost, &dead.message)?;
+        let routes = self.publisher.find(&row.vhost, &dead.message, None)?;
         if routes.is_empty() {
             let exchange = show(&dead.message.exchange);
             let text = format!("nothing matches key '{}' in exchange '{exchange}'", show(&dead.message.key));
@@ -187,6 +208,26 @@ enum Sent {
     Nowhere(Refusal),
 }
 
+/// A postponed message as it goes on: its time to live begins now, and its `x-delay` is negative, as RabbitMQ's plugin has it.
+fn after_waiting(message: &Message, now: Timestamp) -> Message {
+    let expires_at = message.expires_at.map(|time| now.plus_ms(time.since_ms(message.received_at)));
+    let mut going = Message { expires_at, received_at: now, ..message.clone() };
+    let mut header = BytesMut::new();
+    if message.origin == Protocol::Amqp
+        && let Some(delay_ms) = delay_ms(&conversion::neutral(message).headers)
+        && braid_amqp::properties::with_number(
+            &message.header,
+            DELAY_HEADER.as_bytes(),
+            -delay_ms.cast_signed(),
+            &mut header,
+        )
+        .is_ok()
+    {
+        going.header = header.freeze();
+    }
+    going
+}
+
 /// The message as it is published again.
 fn address(
     row: &GroupRow,
@@ -208,7 +249,7 @@ fn address(
         queue: row.name.clone(),
         time_s,
         exchange: message.exchange.clone(),
-        routing_keys: own_key.clone().into_iter().collect(),
+        routing_keys: own_key.clone().into_iter().chain(copy_keys(message)).collect(),
     };
     let mut dead = conversion::dead_letter(message, &death);
     let exchange = target.exchange.clone();
@@ -233,4 +274,11 @@ fn in_notation_of(message: &Message, key: &Bytes) -> Result<Bytes, Refusal> {
             Refusal::new(RefusalKind::NotAllowed, text)
         },
     )
+}
+
+/// The keys in the header `CC`.
+fn copy_keys(message: &Message) -> Vec<Bytes> {
+    let header = conversion::neutral(message).headers.into_iter().find(|(name, _)| name == "CC");
+    let Some((_, HeaderValue::List(keys))) = header else { return Vec::new() };
+    keys.into_iter().filter_map(|key| if let HeaderValue::Text(key) = key { Some(key) } else { None }).collect()
 }

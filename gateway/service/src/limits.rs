@@ -188,3 +188,6 @@ pub(crate) const LEAVING_LOOK_MS: u64 = 100;
 
 /// How long a node that is to be given up has for showing that it is there, in milliseconds.
 pub(crate) const GONE_MS: u64 = 1_000;
+
+/// How long the administration waits for that of another node, in milliseconds.
+pub(crate) const INQUIRY_MS: u64 = 3_000;

@@ -6,8 +6,11 @@
 //!     +--> gone, if it was refused
 //! ```
 
+use std::sync::Arc;
+
 use braid_broker::OnLoss;
 use braid_broker::limits::{HAND_OFF_CREDIT_BYTES, HAND_OFF_CREDIT_MESSAGES};
+use braid_catalog::GroupRow;
 use braid_machine::{Credit, MemberSettings, Receiver};
 use braid_types::{MemberId, Settlement, SubscriptionId, Ticket, UnackedOnEnd};
 
@@ -48,6 +51,8 @@ pub(crate) struct End {
 pub(crate) struct Membership {
     pub(crate) place: Place,
     pub(crate) subscription: SubscriptionId,
+    /// Its group, if the client named that.
+    pub(crate) named: Option<Arc<GroupRow>>,
     pub(crate) state: State,
     /// Deliveries that the client was sent and has not settled.
     pub(crate) unacked: u32,
@@ -69,7 +74,7 @@ impl Membership {
     pub(crate) fn new(place: Place, subscription: SubscriptionId, ticket: Option<Ticket>) -> Self {
         let state = State::Attaching { ticket, is_window_due: false, end: None };
         let (unacked, window, used) = (0, SecondWindow::default(), Used::default());
-        Self { place, subscription, state, unacked, window, was_sent: false, used }
+        Self { place, subscription, state, unacked, window, was_sent: false, named: None, used }
     }
 
     /// A member that its group knows already.

@@ -7,11 +7,12 @@
 use std::sync::Arc;
 
 use braid_broker::{Answer, GroupDelivery};
+use braid_catalog::refusals;
 use braid_machine::limits::DELIVERIES_PER_SETTLE_MAX;
 use braid_machine::{Command, MemberSettings, Receiver, Refused, Taken};
 use braid_types::{
-    Completion, Delivery, DeliveryId, DeliveryKey, Event, MemberId, Message, Outcome, Protocol, SubscriptionId, Ticket,
-    Timestamp, UnackedOnEnd,
+    Completion, Delivery, DeliveryId, DeliveryKey, Event, GroupId, MemberId, Message, Outcome, Protocol,
+    SubscriptionId, Ticket, Timestamp, UnackedOnEnd,
 };
 use hashbrown::HashMap;
 use smallvec::SmallVec;
@@ -48,6 +49,8 @@ pub(crate) struct Memberships {
     look_every_ms: u64,
     /// Members of which deliveries may still be on their way back.
     closing: usize,
+    /// Auto-delete groups that members have left: what the client asks next must find them gone.
+    left: Vec<GroupId>,
     /// Set when the connection ends: the client is sent nothing more. Holds what it was not sent.
     unsent: Option<Vec<(u32, DeliveryId)>>,
 }
@@ -56,7 +59,17 @@ impl Memberships {
     /// Who has a second window is looked at every `look_every_ms`.
     pub(crate) fn new(protocol: Protocol, look_every_ms: u64) -> Self {
         let (members, hungry, opened) = (HashMap::new(), Vec::new(), Vec::new());
-        Self { protocol, members, hungry, opened, look_at: None, look_every_ms, closing: 0, unsent: None }
+        Self {
+            protocol,
+            members,
+            hungry,
+            opened,
+            look_at: None,
+            look_every_ms,
+            closing: 0,
+            left: Vec::new(),
+            unsent: None,
+        }
     }
 
     /// The partition of a member.
@@ -131,9 +144,14 @@ impl Memberships {
             Err(refused) => {
                 let is_away = matches!(refused, Refused::Away);
                 let gone = Gone { subscription: membership.subscription, was_told: ticket.is_none(), is_away };
-                self.members.remove(&attachment);
+                let refusal = match (self.members.remove(&attachment).and_then(|gone| gone.named), refused) {
+                    (Some(row), Refused::InUse | Refused::Exclusive) => {
+                        refusals::in_exclusive_use(&row.name, &row.vhost)
+                    }
+                    _ => refusal_of(refused),
+                };
                 if let Some(ticket) = ticket {
-                    output.complete(ticket, Err(refusal_of(refused)));
+                    output.complete(ticket, Err(refusal));
                 }
                 if let Some(ticket) = end.and_then(|end| end.ticket) {
                     output.complete(ticket, Ok(Completion::Unsubscribed { existed: false }));
@@ -164,8 +182,23 @@ impl Memberships {
         }
         membership.state = State::Ending(member, end.ticket);
         let Place { partition, group } = membership.place;
+        if membership.named.as_ref().is_some_and(|row| row.auto_delete && !row.is_shared()) {
+            self.left.push(group);
+        }
+        if end.ticket.is_none() && self.protocol == Protocol::Amqp {
+            output.submissions.note_unsynced(partition);
+        }
         let command = Command::Detach { group, member, unacked: end.unacked };
         output.submissions.command(partition, command, Answer::Detach { attachment });
+    }
+
+    /// Members have left auto-delete groups since those were last taken.
+    pub(crate) fn has_left(&self) -> bool {
+        !self.left.is_empty()
+    }
+
+    pub(crate) fn take_left(&mut self) -> Vec<GroupId> {
+        std::mem::take(&mut self.left)
     }
 
     /// Nothing more comes for a member.
@@ -184,6 +217,13 @@ impl Memberships {
     /// A member is gone because its group is.
     pub(crate) fn cancelled(&mut self, attachment: u32) -> Option<SubscriptionId> {
         self.members.remove(&attachment).map(|membership| membership.subscription)
+    }
+
+    /// A member has held deliveries for too long.
+    pub(crate) fn overdue(&self, attachment: u32, output: &mut Output) {
+        let attached =
+            self.members.get(&attachment).filter(|membership| matches!(membership.state, State::Attached(_)));
+        output.events.extend(attached.map(|membership| Event::Overdue { subscription: membership.subscription }));
     }
 
     /// Takes a message from a group.
@@ -279,6 +319,7 @@ impl Memberships {
             key,
             redelivered: taken.redelivered,
             delivery_count: taken.delivery_count,
+            acquired_count: taken.acquired_count,
             ..conversion::delivery(message, NO_SUBSCRIPTION, self.protocol)
         };
         let event = Event::Got { ticket, delivery: Some(Box::new(delivery)), remaining: taken.remaining };
@@ -417,13 +458,15 @@ const NO_SUBSCRIPTION: SubscriptionId = SubscriptionId(u64::MAX);
 
 /// A message from a group, for the client.
 fn event(membership: &Membership, delivery: GroupDelivery, protocol: Protocol) -> Event {
-    let GroupDelivery { attachment, delivery, settled, redelivered, delivery_count, message } = delivery;
+    let GroupDelivery { attachment, delivery, settled, redelivered, delivery_count, acquired_count, message } =
+        delivery;
     Event::Deliver(Delivery {
         key: (!settled).then_some(DeliveryKey { attachment, delivery: delivery.0 }),
         // What a persistent session was sent before, it has itself and sends again by itself; what its group sends again
         // was on its way to a connection that was lost, and never reached the client, unless the node has forgotten.
         redelivered: redelivered && (attachment != OF_SESSION || membership.was_sent),
         delivery_count,
+        acquired_count,
         ..conversion::delivery(message, membership.subscription, protocol)
     })
 }

@@ -40,7 +40,7 @@ use crate::session_owner::is_orphaned;
 use crate::sessions::Sessions;
 use crate::settings::Settings;
 use crate::shares::Shares;
-use crate::standing::{self, Client, Clients};
+use crate::standing::{self, Clients};
 use crate::start::{Opened, Options, Port, StartError, open};
 use crate::stranger::Stranger;
 use crate::subscriptions::Subscriptions;
@@ -103,8 +103,8 @@ impl Node {
         let guests = Hosts::new(&broker, &finder, &shares, &sessions, wills);
         broker.others.set_guests(Arc::new(guests));
         doorway.open_broker(&broker);
-        let cluster = ClusterDuties::new(meta.clone(), Arc::clone(&broker), Arc::clone(&clients), &options.data_dir);
-        let standing = None;
+        let (inquiries, folder) = (doorway.inquiries(), &options.data_dir);
+        let cluster = ClusterDuties::new(meta.clone(), Arc::clone(&broker), Arc::clone(&clients), inquiries, folder);
         let mut node = Self {
             broker,
             meta,
@@ -119,7 +119,7 @@ impl Node {
             clients,
             cluster,
             port,
-            standing,
+            standing: None,
         };
         node.prepare().await.map_err(|refusal| options.catalog_error(refusal.text))?;
         sink.meet(&node.meta.catalog(), &node.broker);
@@ -270,15 +270,10 @@ impl Node {
         self.access.tags_of(name, password, stranger).await
     }
 
-    /// The clients that are logged in to this node.
+    /// The mailboxes of the clients that are logged in to this node.
     #[must_use]
-    pub fn clients(&self) -> Vec<Client> {
+    pub fn clients(&self) -> Vec<Arc<Mailbox>> {
         self.clients.all()
-    }
-
-    /// Disconnects a client. `false`: there is none that it is.
-    pub fn close_client(&self, is_it: impl Fn(&Client) -> bool, why: &str) -> bool {
-        self.clients.close_one(is_it, why)
     }
 
     /// Subscriptions that share by this name and are in no group that keeps messages: the group that the catalog has for

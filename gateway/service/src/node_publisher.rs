@@ -33,7 +33,7 @@ impl NodePublisher {
     /// Publishes a message; nobody waits for it. One with the same `identity` is stored once.
     pub(crate) fn publish(&self, vhost: &Bytes, message: &Arc<Message>, identity: &PublishIdentity) {
         self.broker.counters.messages_published_total.add(1);
-        let routes = match self.find(vhost, message) {
+        let routes = match self.find(vhost, message, None) {
             Ok(routes) => routes,
             Err(refusal) => {
                 self.broker.counters.messages_refused_total.add(1);
@@ -71,12 +71,12 @@ impl NodePublisher {
         self.publish(vhost, &message, &PublishIdentity::Token { token });
     }
 
-    /// Where a message goes.
+    /// Where a message goes; from the exchange `waited_at` on, if it has waited at one.
     ///
     /// # Errors
     /// The exchange does not exist or cannot be published to.
-    pub(crate) fn find(&self, vhost: &Bytes, message: &Message) -> Result<Routes, Refusal> {
-        self.finder.find(vhost, message)
+    pub(crate) fn find(&self, vhost: &Bytes, message: &Message, waited_at: Option<&Bytes>) -> Result<Routes, Refusal> {
+        self.finder.find_after(vhost, message, waited_at)
     }
 
     /// Gives a message to these groups and to the plain subscriptions that match. `answer` says what each partition is to

@@ -5,10 +5,12 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use braid_types::{Completion, Filter, Refusal, Request, Subscribe, SubscriptionId, Ticket};
+use braid_broker::{Item, Mailbox, PartitionHandle};
+use braid_types::{Completion, Event, Filter, Refusal, Request, Subscribe, SubscriptionId, Ticket};
 
 use crate::groups::{Caller, Groups};
 use crate::shares::Share;
+use crate::submissions::sync;
 
 /// What an operation waits for.
 pub(crate) type Work = Pin<Box<dyn Future<Output = Result<Completion, Refusal>> + Send>>;
@@ -39,6 +41,17 @@ impl Operation {
         work: impl Future<Output = Result<Completion, Refusal>> + Send + 'static,
     ) -> Self {
         Self { ticket, then: Then::Answer, work: Box::pin(work) }
+    }
+
+    /// Runs it in a task of its own. The answer goes to `mailbox` when the `unsynced` partitions have what was sent to them.
+    pub(crate) fn start(self, mailbox: &Arc<Mailbox>, unsynced: Vec<PartitionHandle>) -> Then {
+        let (Self { ticket, then, work }, mailbox) = (self, Arc::clone(mailbox));
+        tokio::spawn(async move {
+            let result = work.await;
+            let result = sync(unsynced).await.and(result);
+            mailbox.push(Item::Done(Box::new(Event::Completed { ticket, result })));
+        });
+        then
     }
 
     /// What a request about groups, exchanges and bindings comes to; other requests are given back.

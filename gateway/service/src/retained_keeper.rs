@@ -154,7 +154,7 @@ impl RetainedKeeper {
         loop {
             tokio::select! {
                 () = self.mailbox.notified() => self.hear(),
-                () = self.mailbox.close_requested() => {
+                () = self.mailbox.called() => {
                     // The replica goes on from the state of another one.
                     drop(self.mailbox.take_close());
                     self.restore().await;

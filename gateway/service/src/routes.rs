@@ -9,18 +9,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use braid_broker::{Answer, Broker, FarNode, Interest, Mailbox, Outbox, QueueKey, Submitted, Subscriber, Wanted};
-use braid_catalog::{Catalog, GroupRow, Publish, RouteError, StorageClass, refusals};
+use braid_catalog::{Catalog, GroupRow, Publish, StorageClass, delay_ms};
 use braid_cluster::Meta;
 use braid_machine::{Command, MessageHeader, PublishIdentity};
-use braid_types::{Address, ConnectionId, Filter, GroupId, Message, PartitionId, Protocol, Refusal, SubscriptionId};
+use braid_types::{
+    Address, ConnectionId, Filter, GroupId, Message, PartitionId, Protocol, Refusal, RefusalKind, SubscriptionId,
+    Timestamp,
+};
 use bytes::Bytes;
 use hashbrown::HashMap;
 use smallvec::SmallVec;
 
-use crate::conversion;
 use crate::direct_reply;
+use crate::handed::Handed;
 use crate::place::Place;
 use crate::retained_keeper::{Keeping, RetainedKeeper};
+use crate::route_terms::{amqp_key, named_group, priority_in, refusal, routed_headers};
 use crate::settings::Settings;
 use crate::submissions::Submissions;
 
@@ -41,6 +45,8 @@ pub(crate) struct RouteFinder {
 pub(crate) struct Routes {
     address: Option<Address>,
     groups: Vec<InPartition>,
+    /// Groups in which the message waits at delaying exchanges, and until when.
+    postponed: Vec<(Place, Timestamp)>,
     plain: Vec<PlainTarget>,
     queues: Vec<DirectQueue>,
     sessions: Vec<SessionTarget>,
@@ -49,6 +55,8 @@ pub(crate) struct Routes {
     vhost: Bytes,
     keeper: Option<Arc<RetainedKeeper>>,
     is_cacheable: bool,
+    /// One of the groups has `x-max-length-bytes`, which counts bodies alone.
+    counts_bodies: bool,
 }
 
 /// A connection with one or more plain subscriptions that matched.
@@ -100,6 +108,16 @@ impl RouteFinder {
     /// # Errors
     /// The exchange does not exist or cannot be published to.
     pub(crate) fn find(&self, vhost: &Bytes, message: &Message) -> Result<Routes, Refusal> {
+        self.find_after(vhost, message, None)
+    }
+
+    /// The same, for a message that may have waited at a delaying exchange: it goes on from there.
+    pub(crate) fn find_after(
+        &self,
+        vhost: &Bytes,
+        message: &Message,
+        waited_at: Option<&Bytes>,
+    ) -> Result<Routes, Refusal> {
         let _step = tracing::trace_span!("route").entered();
         let catalog = self.meta.catalog();
         let address = Address::from_notation(message.origin, &message.key).ok();
@@ -109,7 +127,7 @@ impl RouteFinder {
         let named = address.as_ref().and_then(|address| named_group(message, address));
         let (exchange, key) = match &named {
             Some(name) => (&b""[..], name.clone()),
-            None => (&message.exchange[..], amqp_key(message, address.as_ref())),
+            None => (&waited_at.unwrap_or(&message.exchange)[..], amqp_key(message, address.as_ref())),
         };
         if exchange.is_empty()
             && let Some(requester) = direct_reply::address(&key)
@@ -119,14 +137,20 @@ impl RouteFinder {
         }
         let mut headers = || {
             routes.is_cacheable = false;
-            conversion::neutral(message).headers
+            routed_headers(message)
         };
-        let publish = Publish { exchange, key: &key, address: address.as_ref() };
+        let publish = Publish { exchange, key: &key, address: address.as_ref(), has_waited: waited_at.is_some() };
         let is_heard = catalog
             .route_from(Some(message.origin), vhost, publish, &mut headers, &mut rows)
             .map_err(|error| refusal(error, exchange, vhost))?;
         for row in rows.iter().filter(|row| row.class != StorageClass::Direct) {
-            add_group(&mut routes.groups, row.partition, row.id);
+            routes.counts_bodies |= row.options.settings.size_bytes_max.is_some();
+            if row.is_postponed() {
+                let due_at = self.broker.clock.now().plus_ms(delay_ms(&routed_headers(message)).unwrap_or(0));
+                routes.postponed.push((Place::of(row), due_at));
+            } else {
+                add_group(&mut routes.groups, row.partition, row.id);
+            }
         }
         if let Some(address) = &address
             && is_heard
@@ -141,7 +165,11 @@ impl RouteFinder {
     pub(crate) fn find_copies(&self, vhost: &Bytes, message: &Message, copies: &[Bytes]) -> Result<Routes, Refusal> {
         let mut routes = self.find(vhost, message)?;
         for key in copies {
-            routes.add(self.find(vhost, &Message { key: key.clone(), ..message.clone() })?);
+            let copy = self.find(vhost, &Message { key: key.clone(), ..message.clone() })?;
+            if !copy.postponed.is_empty() {
+                return Err(Refusal::new(RefusalKind::PreconditionFailed, "a delayed message cannot have CC or BCC"));
+            }
+            routes.add(copy);
         }
         Ok(routes)
     }
@@ -229,6 +257,7 @@ impl Routes {
 
     /// Adds those of another key. Who is in both gets the message once.
     fn add(&mut self, other: Self) {
+        self.counts_bodies |= other.counts_bodies;
         for (partition, groups) in other.groups {
             groups.into_iter().for_each(|group| add_group(&mut self.groups, partition, group));
         }
@@ -255,7 +284,7 @@ impl Routes {
 
     /// Nothing matched.
     pub(crate) fn is_empty(&self) -> bool {
-        self.groups.is_empty() && self.sessions.is_empty() && !self.has_direct()
+        self.groups.is_empty() && self.postponed.is_empty() && self.sessions.is_empty() && !self.has_direct()
     }
 
     /// Somebody gets the message without a group.
@@ -279,7 +308,7 @@ impl Routes {
     /// The groups that store a message of `publisher`, by partition: all but those of sessions that refuse what their
     /// own connection publishes.
     pub(crate) fn stored_in(&self, publisher: ConnectionId) -> Cow<'_, [InPartition]> {
-        if self.sessions.is_empty() {
+        if self.sessions.is_empty() && self.postponed.is_empty() {
             return Cow::Borrowed(&self.groups);
         }
         let mut groups = self.groups.clone();
@@ -288,6 +317,8 @@ impl Routes {
                 add_group(&mut groups, session.partition, session.group);
             }
         }
+        // Each by a command of its own, in which the expiry is the time at which it goes on.
+        groups.extend(self.postponed.iter().map(|(place, _)| (place.partition, SmallVec::from_buf([place.group]))));
         Cow::Owned(groups)
     }
 
@@ -315,11 +346,11 @@ impl Routes {
         submissions: &mut Submissions,
         mut answer: impl FnMut() -> Answer,
     ) {
-        let Some(((last, last_groups), others)) = groups.split_last() else { return };
-        for (partition, groups) in others {
-            submissions.publish(*partition, self.enqueue(groups, Arc::clone(&message), identity, answer()));
+        let Some((last, others)) = groups.split_last() else { return };
+        for other in others {
+            submissions.publish(other.0, self.enqueue(other, Arc::clone(&message), identity, answer()));
         }
-        submissions.publish(*last, self.enqueue(last_groups, message, identity, answer()));
+        submissions.publish(last.0, self.enqueue(last, message, identity, answer()));
     }
 
     /// Gives `message` to the plain subscriptions, and to one member of each direct queue, beginning at the `turn`th; members
@@ -399,15 +430,17 @@ impl Routes {
 
     fn enqueue(
         &self,
-        groups: &SmallVec<[GroupId; 1]>,
+        (partition, groups): &InPartition,
         message: Arc<Message>,
         identity: Option<&PublishIdentity>,
         answer: Answer,
     ) -> Submitted {
+        let postponed = self.postponed.iter().find(|(place, _)| groups[..] == [place.group]);
+        let size_bytes = if self.counts_bodies { message.body.len() } else { message.size_bytes() };
         let header = MessageHeader {
-            size_bytes: u32::try_from(message.size_bytes()).unwrap_or(u32::MAX),
-            priority: message.priority,
-            expires_at: message.expires_at,
+            size_bytes: u32::try_from(size_bytes).unwrap_or(u32::MAX),
+            priority: priority_in(*partition, &message),
+            expires_at: postponed.map(|(_, due_at)| *due_at).or(message.expires_at),
             address: self.address.clone(),
         };
         let groups = groups.clone().into();
@@ -416,23 +449,6 @@ impl Routes {
             Some(identity) => Command::EnqueueOnce { groups, message: header, identity: identity.clone() },
         };
         Submitted { command, message: Some(message), answer }
-    }
-}
-
-/// What became of a direct delivery.
-#[derive(Debug, Default)]
-pub(crate) struct Handed {
-    /// Direct queues that nobody could take it for.
-    pub(crate) untaken: u64,
-    /// A node that the publisher is about to outrun.
-    pub(crate) crowded: Option<Arc<FarNode>>,
-}
-
-impl Handed {
-    fn note(&mut self, far: &Arc<FarNode>, is_crowded: bool) {
-        if is_crowded {
-            self.crowded = Some(Arc::clone(far));
-        }
     }
 }
 
@@ -465,35 +481,5 @@ fn add_group(groups: &mut Vec<InPartition>, partition: PartitionId, group: Group
         Some((_, groups)) if !groups.contains(&group) => groups.push(group),
         Some(_) => {}
         None => groups.push((partition, SmallVec::from_slice(&[group]))),
-    }
-}
-
-/// `$queue/NAME`: the address by which MQTT and NATS clients publish to a group (the form in which they see an AMQP
-/// `reply-to`).
-fn named_group(message: &Message, address: &Address) -> Option<Bytes> {
-    if message.origin == Protocol::Amqp || message.exchange.is_empty() {
-        return None;
-    }
-    let mut levels = address.levels();
-    levels.next().filter(|first| *first == b"$queue")?;
-    let separator = if message.origin == Protocol::Nats { b"." } else { b"/" };
-    let name = levels.collect::<Vec<&[u8]>>().join(&separator[..]);
-    (!name.is_empty()).then(|| Bytes::from(name))
-}
-
-fn amqp_key(message: &Message, address: Option<&Address>) -> Bytes {
-    // With an empty exchange (`$queue/NAME`) the key is a group's name, byte for byte.
-    if message.origin == Protocol::Amqp || message.exchange.is_empty() {
-        return message.key.clone();
-    }
-    // A key that AMQP cannot hold still matches patterns by its address; only literal bindings by key never do.
-    address.and_then(|address| address.to_notation(Protocol::Amqp).ok()).unwrap_or_default()
-}
-
-fn refusal(error: RouteError, exchange: &[u8], vhost: &[u8]) -> Refusal {
-    match error {
-        RouteError::NoVhost => refusals::no_vhost(vhost),
-        RouteError::NoExchange => refusals::no_exchange(exchange, vhost),
-        RouteError::Internal => refusals::internal_exchange(exchange, vhost),
     }
 }

@@ -196,7 +196,15 @@ mod tests {
     fn delivery(id: u64) -> GroupDelivery {
         let message = Arc::new(Message::empty(Protocol::Amqp));
         let delivery = DeliveryId(id);
-        GroupDelivery { attachment: 1, delivery, settled: false, redelivered: false, delivery_count: 0, message }
+        GroupDelivery {
+            attachment: 1,
+            delivery,
+            settled: false,
+            redelivered: false,
+            delivery_count: 0,
+            acquired_count: 0,
+            message,
+        }
     }
 
     #[test]

@@ -17,7 +17,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use braid_broker::{Broker, Item, Mailbox};
-use braid_machine::Receiver;
 use braid_types::{
     Completion, Delivery, Event, Outcome, Publish, Request, Settlement, SubscriptionId, Ticket, Timestamp, UnackedOnEnd,
 };
@@ -42,7 +41,7 @@ use crate::rooms::Rooms;
 use crate::session_link::OF_SESSION;
 use crate::session_owner::session_of;
 use crate::stranger::Stranger;
-use crate::submissions::{push_when_synced, sync};
+use crate::submissions::push_when_synced;
 use crate::subscription::Subscribing;
 use crate::subscriptions::Subscriptions;
 use crate::told;
@@ -143,6 +142,7 @@ impl Service {
             Item::Got { ticket, attachment, taken } => self.members.got(ticket, attachment, taken, output),
             Item::WindowSet { attachment } => self.members.second_window_closed(attachment, output),
             Item::Detached { attachment } => self.members.ended(attachment, output),
+            Item::Overdue { attachment } => self.members.overdue(attachment, output),
             Item::Cancelled { attachment } => {
                 if let Some(subscription) = self.members.cancelled(attachment) {
                     self.subscriptions.cancelled(attachment, subscription, output);
@@ -419,34 +419,25 @@ impl Service {
     }
 
     fn get(&mut self, ticket: Ticket, group: &[u8], settlement: Settlement, on_loss: Outcome) {
-        let row = match self.groups.find(&self.caller(), group) {
+        let row = match self.groups.find(&self.caller(), group).and_then(|row| row.check_get().map(|()| row)) {
             Ok(row) => row,
             Err(refusal) => return self.output.complete(ticket, Err(refusal)),
         };
         let attachment = self.mailbox.allocate_attachment();
-        let receiver = Receiver { node: self.broker.node(), connection: self.mailbox.connection(), attachment };
-        let how = (receiver, settlement == Settlement::HandOff, on_loss);
+        let how = (self.subscriptions.receiver(attachment), settlement == Settlement::HandOff, on_loss);
         self.members.get(ticket, Place::of(&row), how, &mut self.output);
     }
 
     fn open_vhost(&mut self, ticket: Ticket, name: Bytes) {
-        let opened = self.login.open_vhost(name);
+        self.output.complete(ticket, self.login.open_vhost(name).map(|()| Completion::Done));
         self.publisher.forget_routes();
-        self.output.complete(ticket, opened.map(|()| Completion::Done));
     }
 
     /// Runs an operation beside the connection. Its answer waits until what was settled before is gone for good.
     fn run(&mut self, operation: Operation) {
-        let Operation { ticket, then, work } = operation;
-        self.parked.begin(then);
         // What was published before it must be in its partition before the operation looks at it.
         self.end_round();
-        let (mailbox, unsynced) = (Arc::clone(&self.mailbox), self.output.submissions.take_unsynced(&self.broker));
-        tokio::spawn(async move {
-            let result = work.await;
-            let result = sync(unsynced).await.and(result);
-            mailbox.push(Item::Done(Box::new(Event::Completed { ticket, result })));
-        });
+        self.parked.begin(operation.start(&self.mailbox, self.output.submissions.take_unsynced(&self.broker)));
     }
 
     fn operation_ended(&mut self, mut event: Event) {
@@ -471,6 +462,7 @@ impl Service {
     /// The request's answer would not wait for all that was settled before by itself.
     fn must_sync_before(&self, request: &Request) -> bool {
         let answered_by = match request {
+            _ if self.members.has_left() && !matches!(request, Request::Unsubscribe { .. }) => return true,
             Request::Subscribe(_) | Request::Publish(Publish { once: Some(_), .. }) => None,
             Request::Unsubscribe { ticket: Some(_), subscription, .. } => {
                 self.subscriptions.partition(*subscription, &self.members)
@@ -480,12 +472,13 @@ impl Service {
         !self.output.submissions.is_synced_beside(answered_by)
     }
 
-    /// Has what waits go on when the settles before it are gone for good.
+    /// Has what waits go on when the settles before it are gone for good, and the auto-delete groups that were left.
     fn sync_first(&mut self) {
         self.parked.begin(Then::Answer);
         self.end_round();
         let unsynced = self.output.submissions.take_unsynced(&self.broker);
-        push_when_synced(&self.mailbox, unsynced, Item::Synced);
+        let removing = Arc::clone(&self.groups).remove_unused(self.members.take_left());
+        push_when_synced(&self.mailbox, unsynced, removing);
     }
 
     fn caller(&self) -> Caller {

@@ -211,7 +211,7 @@ impl Shares {
         match &row.kind {
             GroupKind::Declared if row.auto_delete => self.remove(group).await,
             GroupKind::Shared { .. } if !self.restored.lock().contains(&group) => self.drop_unheld(group).await,
-            GroupKind::Declared | GroupKind::Shared { .. } => {}
+            GroupKind::Declared | GroupKind::Shared { .. } | GroupKind::Postponed { .. } => {}
         }
     }
 

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use braid_broker::{Broker, Introduction, Item, Mailbox};
+use braid_broker::{Broker, Item, Mailbox};
 use braid_cluster::{Meta, Standing};
-use braid_types::{CloseReason, ConnectionId, Event, Protocol};
+use braid_types::{CloseReason, ConnectionId, Event};
 use dashmap::DashMap;
 use tokio::sync::{Notify, watch};
 
@@ -20,24 +20,6 @@ const CONNECTION_BITS: u32 = 36;
 
 /// What a client is told then.
 pub(crate) const SERVES_NOBODY: &str = "this node serves no clients; another one of its cluster does";
-
-/// A client that has logged in.
-#[derive(Clone, Debug)]
-pub struct Client {
-    /// Its address.
-    pub peer: String,
-    /// What it speaks.
-    pub protocol: Protocol,
-    /// Who it is, and what it says of itself.
-    pub is: Introduction,
-}
-
-impl Client {
-    fn of(mailbox: &Mailbox) -> Option<Self> {
-        let (info, is) = (mailbox.info(), mailbox.client()?.clone());
-        Some(Self { peer: info.peer.clone(), protocol: info.protocol, is })
-    }
-}
 
 /// The clients of this node, and whether there may be any.
 #[derive(Debug, Default)]
@@ -84,16 +66,8 @@ impl Clients {
     }
 
     /// Those that have logged in.
-    pub(crate) fn all(&self) -> Vec<Client> {
-        self.connected.iter().filter_map(|mailbox| Client::of(&mailbox)).collect()
-    }
-
-    /// Ends the connection of the client that it is. `false`: there is none.
-    pub(crate) fn close_one(&self, is_it: impl Fn(&Client) -> bool, text: &str) -> bool {
-        let found = self.connected.iter().find(|mailbox| Client::of(mailbox).is_some_and(|client| is_it(&client)));
-        let Some(mailbox) = found else { return false };
-        mailbox.request_close(Event::Close { reason: CloseReason::Administrative, text: text.to_owned() });
-        true
+    pub(crate) fn all(&self) -> Vec<Arc<Mailbox>> {
+        self.connected.iter().filter(|mailbox| mailbox.client().is_some()).map(|mailbox| Arc::clone(&mailbox)).collect()
     }
 
     /// Has all clients look at their rights whenever somebody's have changed, and `then` whoever else has to.

@@ -16,6 +16,7 @@ use crate::cluster_options::ClusterOptions;
 use crate::doorway::Doorway;
 use crate::effects::{Change, Sink, logged_partitions};
 use crate::former_life;
+use crate::inquiries::Inquiries;
 use crate::limits::{CATALOG_BYTES, SEGMENT_BYTES_LEAST};
 use crate::random;
 use crate::replicas::{ByPeers, all_places};
@@ -166,7 +167,8 @@ pub(crate) async fn open(options: &Options) -> Result<Opened, StartError> {
     )?;
     let disk_bytes = check_room(options)?;
     let (sender, changes) = mpsc::unbounded_channel();
-    let (peers, doorway, changed) = (Peers::new(network(options)?), Arc::new(Doorway::default()), Arc::default());
+    let (peers, changed) = (Peers::new(network(options)?), Arc::default());
+    let doorway = Arc::new(Doorway::new(Inquiries::new(Arc::clone(&peers))));
     let sink = Sink::new(Arc::clone(&peers), sender, Arc::clone(&changed));
     let (address, port) = open_port(&options.cluster, &peers, &doorway).await?;
     let of_meta = braid_cluster::Options {

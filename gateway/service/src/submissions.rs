@@ -113,7 +113,8 @@ impl Submissions {
         std::mem::take(&mut self.unsynced).iter().filter_map(|id| broker.partition(*id).cloned()).collect()
     }
 
-    fn note_unsynced(&mut self, partition: PartitionId) {
+    /// The next answer waits until the partition has what was sent to it.
+    pub(crate) fn note_unsynced(&mut self, partition: PartitionId) {
         if partition.kind() != Some(PartitionKind::Memory) && !self.unsynced.contains(&partition) {
             self.unsynced.push(partition);
         }
@@ -141,13 +142,18 @@ impl Submissions {
     }
 }
 
-/// Gives a connection `item` when what was sent to these partitions is applied. Where that is not known, its client is
-/// disconnected.
-pub(crate) fn push_when_synced(mailbox: &Arc<Mailbox>, partitions: Vec<PartitionHandle>, item: Item) {
+/// Lets a connection go on when what was sent to these partitions is applied and `work` is done. Where the first is not known, its
+/// client is disconnected.
+pub(crate) fn push_when_synced(
+    mailbox: &Arc<Mailbox>,
+    partitions: Vec<PartitionHandle>,
+    work: impl Future<Output = ()> + Send + 'static,
+) {
     let mailbox = Arc::clone(mailbox);
     tokio::spawn(async move {
+        work.await;
         match sync(partitions).await {
-            Ok(()) => mailbox.push(item),
+            Ok(()) => mailbox.push(Item::Synced),
             Err(Refusal { text, .. }) => {
                 mailbox.request_close(Event::Close { reason: CloseReason::Internal, text });
             }

@@ -1,6 +1,6 @@
 //! What is behind a subscription of a client.
 
-use braid_types::Filter;
+use braid_types::{Filter, SubscriptionId};
 use bytes::Bytes;
 
 use crate::session_link::SessionLink;
@@ -36,4 +36,11 @@ pub(crate) struct Subscribing<'a> {
     pub(crate) vhost: &'a Bytes,
     /// The client's MQTT session.
     pub(crate) session: Option<&'a SessionLink>,
+}
+
+impl Subscribing<'_> {
+    /// The client's session holds the share of this subscription.
+    pub(crate) fn session_holds(self, subscription: SubscriptionId) -> bool {
+        self.session.is_some_and(|session| session.holdings.holds(subscription))
+    }
 }

@@ -248,7 +248,7 @@ impl Subscriptions {
                 Subscription::Shared { share, .. } => {
                     self.shares.leave(&share, &self.mailbox, id);
                     // A session that stays holds its shared groups; one that ends lets go of them by itself.
-                    if self.protocol() == Protocol::Mqtt && !self.is_held_by_session(client, id) {
+                    if self.protocol() == Protocol::Mqtt && !client.session_holds(id) {
                         self.shares.release(share);
                     }
                 }
@@ -273,7 +273,8 @@ impl Subscriptions {
             return self.subscribe_plainly(client, request, filter, true, output);
         }
         let caller = Caller { connection: self.mailbox.connection(), vhost: client.vhost.clone() };
-        let row = match self.groups.find(&caller, name) {
+        let found = self.groups.find(&caller, name);
+        let row = match found.and_then(|row| row.check_consumer(&request.arguments, request.exclusive).map(|()| row)) {
             Ok(row) => row,
             Err(refusal) => return output.complete(request.ticket, Err(refusal)),
         };
@@ -285,12 +286,13 @@ impl Subscriptions {
             membership.window = SecondWindow::new(messages, self.second_window.at(membership.place.partition));
         }
         let member = MemberSettings {
-            priority: request.priority,
+            priority: if row.ranks_consumers() { request.priority } else { 0 },
             exclusive: request.exclusive,
             ..member_settings(self.receiver(attachment), request.settlement, OnLoss::Detach(request.on_loss))
         };
         self.by_id.insert(request.subscription, Subscription::ByName { attachment });
         let answer = Answer::Attach { attachment, label: request.label.clone() };
+        membership.named = Some(row);
         members.attach(attachment, membership, member, answer, output);
     }
 
@@ -308,7 +310,7 @@ impl Subscriptions {
             return None;
         }
         let is_holder = matches!(self.by_id.get(&request.subscription), Some(Subscription::Shared { .. }))
-            || self.is_held_by_session(client, request.subscription);
+            || client.session_holds(request.subscription);
         let logged = request.settlement != Settlement::HandOff;
         let then = Then::JoinShare(Box::new((request.clone(), share.clone())));
         let shares = Arc::clone(&self.shares);
@@ -481,10 +483,6 @@ impl Subscriptions {
         let Some(filter) = session.holdings.end_feed(subscription) else { return false };
         let key = InterestKey::Session(group.number(), subscription);
         group.place.is_replicated() || self.broker.interest.remove(client.vhost, &filter, &key)
-    }
-
-    fn is_held_by_session(&self, client: Subscribing<'_>, subscription: SubscriptionId) -> bool {
-        client.session.is_some_and(|session| session.holdings.holds(subscription))
     }
 
     fn protocol(&self) -> Protocol {

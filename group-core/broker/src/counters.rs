@@ -2,6 +2,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use braid_types::Act;
+
 /// A counter or gauge.
 #[derive(Debug, Default)]
 pub struct Counter(AtomicU64);
@@ -30,6 +32,8 @@ macro_rules! counters {
         #[derive(Debug, Default)]
         pub struct Counters {
             $(#[doc = $help] pub $name: Counter,)*
+            /// What AMQP clients did, by [`Act`].
+            pub activity: [Counter; Act::COUNT],
         }
 
         impl Counters {
@@ -74,6 +78,17 @@ counters! {
     sessions_kept, "gauge", "MQTT sessions that wait for their client.";
     messages_dead_lettered_total, "counter", "Messages published again because they died in a group.";
     messages_dead_letter_cycles_total, "counter", "Dead letters dropped because they went round in a circle.";
+    members, "gauge", "Members of the groups that this node leads.";
+    groups_created_total, "counter", "Groups that were made on this node.";
+    groups_deleted_total, "counter", "Groups of this node that were deleted.";
     partitions_out_of_service, "gauge", "Partitions whose log cannot be used.";
     groups_faulted_total, "counter", "Groups taken out of service: an invariant is broken, or their state on the disk damaged.";
+}
+
+impl Counters {
+    /// How often AMQP clients did that.
+    #[must_use]
+    pub fn of(&self, act: Act) -> u64 {
+        self.activity[act as usize].get()
+    }
 }

@@ -18,6 +18,8 @@ pub struct GroupDelivery {
     pub redelivered: bool,
     /// Failed tries so far.
     pub delivery_count: u32,
+    /// Handings-out before this one; told by quorum groups only, which each node has a replica of.
+    pub acquired_count: u32,
     /// The message.
     pub message: Arc<Message>,
 }
@@ -80,6 +82,11 @@ pub enum Item {
     },
     /// A member is gone because its group was deleted.
     Cancelled {
+        /// Which attachment.
+        attachment: u32,
+    },
+    /// A member held deliveries for too long: they went back.
+    Overdue {
         /// Which attachment.
         attachment: u32,
     },

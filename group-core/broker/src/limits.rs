@@ -177,3 +177,7 @@ pub(crate) const INSTALL_MS: u64 = 10_000;
 
 /// What the node itself holds as a member is read in pieces of so many deliveries.
 pub const HELD_AT_ONCE_MAX: usize = 4_096;
+
+/// While something waits for its time, a partition with a log writes down the time this often, in milliseconds. A restart or
+/// another leader goes on from the last time in the log, so they lose no more than this.
+pub const TIME_MARK_MS: u64 = 10_000;

@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use braid_types::{GroupId, MemberId};
+use braid_machine::Skipped;
+use braid_types::{GroupId, MemberId, Traffic};
 use bytes::Bytes;
 
 /// One attached member.
@@ -28,6 +29,20 @@ pub struct MemberListing {
     pub filter: Option<String>,
     /// Why it is sent nothing just now; `None` when it would be.
     pub skipped: Option<Cow<'static, str>>,
+}
+
+impl MemberListing {
+    /// It is there only for what it has not settled: it was cancelled, or is a get.
+    #[must_use]
+    pub fn has_ended(&self) -> bool {
+        self.skipped.as_deref() == Some(Skipped::Leaving.text())
+    }
+
+    /// Another member is the single active one.
+    #[must_use]
+    pub fn stands_by(&self) -> bool {
+        self.skipped.as_deref() == Some(Skipped::Standby.text())
+    }
 }
 
 /// One group.
@@ -57,6 +72,21 @@ pub struct GroupListing {
     pub unacked: u64,
     /// Its members.
     pub members: Vec<MemberListing>,
+    /// Further figures.
+    pub figures: Figures,
+}
+
+/// What RabbitMQ's tools want to know of a group beyond its length.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Figures {
+    /// Members that have not ended: without those that only hold deliveries, and without gets.
+    pub present_members: u64,
+    /// Bytes of the messages that wait.
+    pub ready_bytes: u64,
+    /// What has passed since the partition started.
+    pub total: Traffic,
+    /// What has passed in the last [`Traffic::STRETCH_MS`].
+    pub lately: Traffic,
 }
 
 /// What a partition tells of a group.
@@ -70,6 +100,8 @@ pub struct Inspected {
     pub unacked: u64,
     /// Its members.
     pub members: Vec<MemberListing>,
+    /// Further figures.
+    pub figures: Figures,
 }
 
 impl Inspected {
@@ -79,6 +111,7 @@ impl Inspected {
         listing.delayed = self.delayed;
         listing.unacked = self.unacked;
         listing.members = self.members;
+        listing.figures = self.figures;
     }
 }
 
@@ -100,6 +133,8 @@ pub struct Totals {
     pub ready: u64,
     /// Messages that members hold.
     pub unacked: u64,
+    /// Members that have not ended.
+    pub members: u64,
     /// The partition serves. If not, its log has failed or is damaged.
     pub is_serving: bool,
 }

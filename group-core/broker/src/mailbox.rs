@@ -3,14 +3,15 @@
 //! Invariants: one wake-up per batch, not per item; direct deliveries are bounded by bytes and count, all else is
 //! bounded by windows, grants and outstanding requests.
 
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use braid_types::{CloseReason, ConnectionId, Event, Headers, Protocol};
+use braid_types::{CloseReason, ConnectionId, EndpointReport, Event, Headers, Protocol, Timestamp};
 use bytes::Bytes;
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, oneshot};
 
 use crate::limits::{
     MAILBOX_CROWDED_BYTES, MAILBOX_CROWDED_COUNT, MAILBOX_DIRECT_BYTES_MAX, MAILBOX_DIRECT_COUNT_MAX,
@@ -60,6 +61,25 @@ pub struct Introduction {
     pub about: Headers,
 }
 
+/// What the task of a connection tells when a listing asks.
+#[derive(Clone, Debug, Default)]
+pub struct ConnectionReport {
+    /// When the client connected.
+    pub connected_at: Timestamp,
+    /// The address that it connected to.
+    pub local: Option<SocketAddr>,
+    /// It speaks TLS.
+    pub is_secured: bool,
+    /// Its publishes wait for room.
+    pub is_held_back: bool,
+    /// Bytes that came from it.
+    pub read_bytes: u64,
+    /// Bytes that went to it.
+    pub written_bytes: u64,
+    /// What its protocol has to tell.
+    pub endpoint: EndpointReport,
+}
+
 /// What became of a batch of direct deliveries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Pushed {
@@ -100,7 +120,9 @@ pub struct Mailbox {
     is_waited_for: AtomicBool,
     /// Apart from the queue, so that a connection which cannot write, and takes nothing, still hears it.
     close: Mutex<Option<Event>>,
-    close_requested: Notify,
+    /// Who waits for a report; apart from the queue as well. `None`: there are no reports.
+    asking: Mutex<Option<Vec<oneshot::Sender<ConnectionReport>>>>,
+    called: Notify,
     in_flight_bytes: AtomicUsize,
     is_waiting_for_room: AtomicBool,
     next_attachment: std::sync::atomic::AtomicU32,
@@ -124,7 +146,8 @@ impl Mailbox {
             pace: Mutex::new(Pace::KeepsUp),
             is_waited_for: AtomicBool::new(false),
             close: Mutex::new(None),
-            close_requested: Notify::new(),
+            asking: Mutex::new(Some(Vec::new())),
+            called: Notify::new(),
             in_flight_bytes: AtomicUsize::new(0),
             is_waiting_for_room: AtomicBool::new(false),
             next_attachment: std::sync::atomic::AtomicU32::new(1),
@@ -343,12 +366,34 @@ impl Mailbox {
     /// Asks the connection to end with `event`; the first one asked for stands.
     pub fn request_close(&self, event: Event) {
         self.close.lock().get_or_insert(event);
-        self.close_requested.notify_one();
+        self.called.notify_one();
     }
 
-    /// Waits until the connection is asked to end.
-    pub async fn close_requested(&self) {
-        self.close_requested.notified().await;
+    /// Asks the connection's task for a report.
+    pub fn request_report(&self) -> oneshot::Receiver<ConnectionReport> {
+        let (answer, report) = oneshot::channel();
+        if let Some(asking) = &mut *self.asking.lock() {
+            asking.retain(|earlier| !earlier.is_closed());
+            asking.push(answer);
+            self.called.notify_one();
+        }
+        report
+    }
+
+    /// Answers all who have asked for a report.
+    pub fn report(&self, make: impl Fn() -> ConnectionReport) {
+        let asking = self.asking.lock().as_mut().map(std::mem::take).unwrap_or_default();
+        asking.into_iter().for_each(|answer| drop(answer.send(make())));
+    }
+
+    /// No task reports for this mailbox: whoever asks is not kept waiting.
+    pub fn end_reports(&self) {
+        *self.asking.lock() = None;
+    }
+
+    /// Waits until the connection is asked to end, or for a report.
+    pub async fn called(&self) {
+        self.called.notified().await;
     }
 
     /// How the connection is asked to end, once.

@@ -116,6 +116,12 @@ impl MemoryGauge {
         self.held_bytes() >= self.beyond_bytes()
     }
 
+    /// Bytes of bodies at which publishers begin to wait.
+    #[must_use]
+    pub fn limit_bytes(&self) -> usize {
+        self.limit_bytes
+    }
+
     fn beyond_bytes(&self) -> usize {
         self.limit_bytes.saturating_add(self.limit_bytes / 4)
     }

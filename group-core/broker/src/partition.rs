@@ -69,6 +69,8 @@ enum Way {
         inbox: mpsc::UnboundedSender<Job>,
         /// On whose behalf the node's own commands are.
         internal: Arc<Mailbox>,
+        /// This node.
+        node: u64,
     },
     /// Another node leads it.
     There(Arc<FarNode>),
@@ -88,8 +90,9 @@ impl PartitionHandle {
         let internal = Arc::new(Mailbox::new(info));
         let (started, starting) = oneshot::channel();
         let (names, way) = ((id, Arc::clone(&internal)), inbox.downgrade());
+        let here = Way::Here { inbox, internal, node: node.node };
         tokio::spawn(opening::run(names, node, log, (way, started), jobs));
-        (Self { id, way: Way::Here { inbox, internal } }, starting)
+        (Self { id, way: here }, starting)
     }
 
     /// The way to a partition of another node.
@@ -147,9 +150,12 @@ impl PartitionHandle {
             return far.inspect(self.id, &groups.unwrap_or_default()).await;
         }
         if self.id.kind() == Some(PartitionKind::Quorum) {
-            // When this is applied here, so is all that anybody was told before.
+            // When this is applied here, so is all that anybody was told before. A leader needs no entry to know that.
+            let caught_up = async {
+                (self.seats().await.leader == self.own_node() && self.barrier().await) || self.caught_up().await
+            };
             let patience = Duration::from_millis(LISTING_PATIENCE_MS);
-            if tokio::time::timeout(patience, self.request(Command::Tick)).await.is_err() {
+            if tokio::time::timeout(patience, caught_up).await.is_err() {
                 tracing::warn!(partition = self.id.0, "nobody leads; a listing shows what this node knows");
             }
         }
@@ -179,6 +185,10 @@ impl PartitionHandle {
             }
             is_applied
         }
+    }
+
+    fn own_node(&self) -> Option<u64> {
+        if let Way::Here { node, .. } = self.way { Some(node) } else { None }
     }
 
     fn internal(&self) -> &Arc<Mailbox> {

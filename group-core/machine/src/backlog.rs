@@ -12,9 +12,10 @@ use crate::dead_letters::DeadLetters;
 use crate::delayed::Delayed;
 use crate::filters::{FilterSlot, Filters};
 use crate::lane::Lane;
+use crate::limits::EXPIRED_AT_ONCE_MAX;
 use crate::message::HeldMessage;
 use crate::ready::{ClassIndex, ClassKey, Comeback, Ready};
-use crate::{DropReason, GroupSettings, Strategy};
+use crate::{DropReason, GroupSettings, RetryAfter, Strategy};
 
 /// What waits in a group.
 #[derive(Debug)]
@@ -77,6 +78,14 @@ impl Backlog {
         }
     }
 
+    /// Postponed messages whose time has come become dead letters; some of them, if they are very many.
+    pub(crate) fn end_postponed(&mut self, context: &mut Context<'_>) {
+        for _ in 0..EXPIRED_AT_ONCE_MAX {
+            let Some(message) = self.delayed.take_due(context.now()) else { break };
+            self.dead_letters.drop_message(context, message, DropReason::Expired);
+        }
+    }
+
     /// Takes all messages as they lie.
     pub(crate) fn take_apart(&mut self) -> Ready {
         let mut apart = self.ready.take();
@@ -130,10 +139,16 @@ impl Backlog {
     ) {
         match outcome {
             Outcome::Accepted => context.release(&message),
-            Outcome::Released => self.put_back(message),
+            Outcome::Released => match settings.retry.filter(|_| settings.retry_after != RetryAfter::Failure) {
+                Some(retry) => {
+                    self.delayed.insert(context.now().plus_ms(retry.delay_ms(message.delivery_count.max(1))), message);
+                }
+                None => self.put_back(message),
+            },
             Outcome::Modified => {
                 message.delivery_count = message.delivery_count.saturating_add(1);
-                let delay_ms = settings.retry.map_or(0, |retry| retry.delay_ms(message.delivery_count));
+                let retry = settings.retry.filter(|_| settings.retry_after != RetryAfter::Release);
+                let delay_ms = retry.map_or(0, |retry| retry.delay_ms(message.delivery_count));
                 if settings.delivery_limit.is_some_and(|limit| message.delivery_count > limit) {
                     self.dead_letters.drop_message(context, message, DropReason::DeliveryLimit);
                 } else if delay_ms > 0 {

@@ -81,6 +81,7 @@ impl Group {
             message: message.id,
             redelivered,
             delivery_count: message.delivery_count,
+            acquired_count: message.acquired_count,
             settled,
         });
         if settled {
@@ -92,6 +93,7 @@ impl Group {
             member.unacked.push(message, context.now());
         }
         line.refresh(member)?;
+        self.meter.get_or_insert_default().count_delivery(context.now(), redelivered);
         self.note_handing_out(context.now());
         Ok(())
     }

@@ -70,6 +70,8 @@ pub enum Effect {
         redelivered: bool,
         /// Failed tries so far.
         delivery_count: u32,
+        /// Handings-out before this one.
+        acquired_count: u32,
         /// It was settled by this dispatch: the client need not acknowledge.
         settled: bool,
     },

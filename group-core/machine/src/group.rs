@@ -15,8 +15,9 @@ use crate::in_flight::InFlight;
 use crate::members::Members;
 use crate::memos::Memos;
 use crate::message::{HeldMessage, NEVER};
+use crate::meter::Meter;
 use crate::publishers::Publishers;
-use crate::{GroupSettings, Refused, Reply};
+use crate::{GroupSettings, Refused, Reply, Strategy};
 
 /// A group.
 #[derive(Debug)]
@@ -45,6 +46,8 @@ pub(crate) struct Group {
     pub(crate) publishers: Option<Box<Publishers>>,
     /// What it keeps for whoever made it, by number.
     pub(crate) memos: Option<Box<Memos>>,
+    /// Counts what passes; made on first use.
+    pub(crate) meter: Option<Box<Meter>>,
     /// What took it out of service: rare, so it takes little room while there is none.
     pub(crate) fault: Option<Box<Broken>>,
     /// It was changed since the changed ones were last asked for.
@@ -67,6 +70,7 @@ impl Group {
             patient_until: NEVER,
             publishers: None,
             memos: None,
+            meter: None,
             fault: None,
             is_changed: false,
             settings,
@@ -131,6 +135,10 @@ impl Group {
 
     fn follow_up(&mut self, context: &mut Context<'_>) -> Sound<()> {
         self.keep_time(context)?;
+        if self.settings.has_classic_rules && self.settings.strategy != Strategy::Key {
+            self.backlog.drop_expired(context);
+            self.limit_length(context)?;
+        }
         self.dispatch(context)?;
         self.limit_length(context)
     }

@@ -151,7 +151,8 @@ fn check_times(group: &Group) -> Result<(), String> {
     let is_calm = ready.classes().iter().all(|class| ready.calm_until() <= class.earliest_expiry());
     ensure(is_calm, "(10) a head expires sooner than known")?;
     let mut delayed = group.backlog.delayed.iter();
-    ensure(delayed.all(|(_, message)| message.delivery_count > 0), "a delayed message never failed")?;
+    let were_tried = delayed.all(|(_, message)| message.acquired_count > 0);
+    ensure(were_tried || group.settings.postpones, "a delayed message was never tried")?;
     let Some(timeout_ms) = group.settings.member_timeout_ms else { return Ok(()) };
     let holders = group.members.iter().filter(|member| member.presence != Presence::Paused);
     let mut until = holders.filter_map(|member| member.patient_until(timeout_ms));

@@ -77,6 +77,7 @@ mod member;
 mod members;
 mod memos;
 mod message;
+mod meter;
 mod overflow;
 mod partition;
 mod publishers;
@@ -92,7 +93,7 @@ mod view;
 mod wire;
 
 // Commands carry them.
-pub use braid_types::{GroupSettings, Overflow, RetryDelay, Strategy};
+pub use braid_types::{GroupSettings, Overflow, RetryAfter, RetryDelay, Strategy};
 pub use command::{
     Command, Credit, GroupSetId, MemberSettings, MessageHeader, OnLoss, PublishIdentity, Receiver, Targets,
 };

@@ -3,7 +3,7 @@
 //!
 //! Invariants: after each command a group that drops its head is within its limits; one that rejects publishes takes
 //! none from the moment when it reaches a limit until it is down to four fifths of both, so that publishers do not
-//! flap.
+//! flap. Under the classic rules it takes exactly what fits.
 
 use crate::context::Context;
 use crate::fault::{Broken, Sound};
@@ -19,10 +19,22 @@ impl Group {
         match self.settings.overflow {
             Overflow::DropHead => self.drop_head(context),
             Overflow::RejectPublish | Overflow::RejectPublishDeadLetter => {
-                self.rejects_publishes = self.is_full() || (self.rejects_publishes && !self.is_relaxed());
+                let goes_on = self.rejects_publishes && !self.settings.has_classic_rules && !self.is_relaxed();
+                self.rejects_publishes = self.is_full() || goes_on;
                 Ok(())
             }
         }
+    }
+
+    /// Whether a message of this size is rejected for the length limits.
+    pub(crate) fn rejects(&self, size_bytes: u32) -> bool {
+        let GroupSettings { messages_max, size_bytes_max, overflow, has_classic_rules, .. } = self.settings;
+        if !has_classic_rules || overflow == Overflow::DropHead {
+            return self.rejects_publishes;
+        }
+        let ready = &self.backlog.ready;
+        messages_max.is_some_and(|limit| ready.count() >= limit)
+            || size_bytes_max.is_some_and(|limit| ready.size_bytes() + u64::from(size_bytes) > limit)
     }
 
     fn drop_head(&mut self, context: &mut Context<'_>) -> Sound<()> {

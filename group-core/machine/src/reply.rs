@@ -37,6 +37,8 @@ pub struct Taken {
     pub redelivered: bool,
     /// Failed tries so far.
     pub delivery_count: u32,
+    /// Handings-out before this one.
+    pub acquired_count: u32,
     /// Messages still ready.
     pub remaining: u64,
 }

@@ -23,6 +23,7 @@ impl Group {
             return Ok(Reply::Refused(Refused::LimitReached));
         }
         let Some(holder) = self.members.get_mut(member) else { return Ok(Reply::Refused(Refused::NoSuchMember)) };
+        let counts = self.meter.get_or_insert_default().at(context.now());
         for delivery in deliveries {
             let Some(handed_out) = holder.unacked.take(*delivery) else {
                 holder.overdue.remove(delivery);
@@ -32,6 +33,7 @@ impl Group {
             if outcome == Outcome::Accepted {
                 // Nearly all end like this, and then the message need not be moved.
                 context.release(&handed_out.message);
+                counts.accepted += 1;
             } else {
                 self.backlog.end_delivery(context, &self.settings, handed_out.message, outcome);
             }

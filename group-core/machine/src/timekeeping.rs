@@ -33,7 +33,11 @@ impl Group {
 
     /// Does what is due, except for expiry, which is part of dispatching.
     pub(crate) fn keep_time(&mut self, context: &mut Context<'_>) -> Sound<()> {
-        self.backlog.put_back_due(context.now());
+        if self.settings.postpones {
+            self.backlog.end_postponed(context);
+        } else {
+            self.backlog.put_back_due(context.now());
+        }
         if self.patient_until <= context.now() {
             self.end_overdue(context)?;
         }

@@ -1,11 +1,11 @@
 //! What listings show of a group and its members. Reads only.
 
-use braid_types::GroupId;
+use braid_types::{GroupId, Timestamp, Traffic};
 use bytes::Bytes;
 
-use crate::GroupSettings;
 use crate::group::Group;
 use crate::ready::Takers;
+use crate::{GroupSettings, Strategy};
 
 mod member;
 mod skipped;
@@ -83,6 +83,20 @@ impl<'a> GroupView<'a> {
     #[must_use]
     pub fn unacked(&self) -> u64 {
         self.group.in_flight.count()
+    }
+
+    /// What has passed since the state was made or restored, and in the last whole stretch before `now`.
+    #[must_use]
+    pub fn traffic(&self, now: Timestamp) -> (Traffic, Traffic) {
+        self.group.meter.as_ref().map(|meter| (meter.total(), meter.lately(now))).unwrap_or_default()
+    }
+
+    /// A get would find nothing, would not be refused, and would change nothing that matters.
+    #[must_use]
+    pub fn has_nothing_to_get(&self) -> bool {
+        let settings = self.settings();
+        let is_refused = settings.single_active || settings.strategy == Strategy::Key || self.fault().is_some();
+        self.ready() == 0 && settings.expires_ms.is_none() && !is_refused
     }
 
     /// Members that are attached or paused.

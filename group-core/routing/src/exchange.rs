@@ -20,6 +20,8 @@ mod headers;
 mod ring;
 mod router;
 
+use alloc::collections::BTreeSet;
+
 use braid_types::{Address, ExchangeKind, Filter, Headers, Protocol};
 use bytes::Bytes;
 
@@ -41,7 +43,7 @@ pub struct Exchange<T> {
     router: Router,
 }
 
-impl<T: Eq + core::hash::Hash> Exchange<T> {
+impl<T: Ord + core::hash::Hash> Exchange<T> {
     /// An exchange without bindings.
     #[must_use]
     pub fn new(kind: ExchangeKind) -> Self {
@@ -100,7 +102,8 @@ impl<T: Eq + core::hash::Hash> Exchange<T> {
                 header_match.is_some_and(|condition| table.insert(number, (condition, target)).is_none())
             }
             Router::Ring(ring) => {
-                ring.add(target, weight.unwrap_or_default());
+                let name = |number| self.targets.get(number).map(|target| &target.name);
+                ring.add(target, weight.unwrap_or_default(), |other| name(other) < name(target));
                 true
             }
         };
@@ -183,6 +186,18 @@ impl<T: Eq + core::hash::Hash> Exchange<T> {
                 return;
             }
             Router::Direct(table) => matches.extend(table.get(key).into_iter().flatten().copied()),
+            // AMQP's empty key has no word, not one empty one: `*` does not match it.
+            Router::Topic(trie) if key.is_empty() && origin == Some(Protocol::Amqp) => {
+                let needs_none =
+                    |key: &[u8]| key.is_empty() || key.split(|byte| *byte == b'.').all(|word| word == b"#");
+                let bound: BTreeSet<u32> = self.bindings.iter().map(|one| one.target).collect();
+                // Shares have filters in the place of keys, and see one empty level.
+                address
+                    .into_iter()
+                    .for_each(|address| trie.for_each_match(address, &mut |target: &u32| matches.push(*target)));
+                matches.retain(|target| !bound.contains(target));
+                matches.extend(self.bindings.iter().filter(|one| needs_none(&one.key)).map(|one| one.target));
+            }
             Router::Topic(trie) => {
                 let mut push = |target: &u32| matches.push(*target);
                 match (address, origin) {

@@ -166,7 +166,10 @@ fn filters_of_other_dialects_are_bound_beside_bindings() {
 fn a_hash_gives_each_key_to_one_target_by_weight() {
     let mut exchange = Exchange::new(ExchangeKind::ConsistentHash);
     let none = Headers::new();
-    for wrong in ["0", "", "a", "1001", "-1"] {
+    for none_at_all in ["0", "-1"] {
+        assert_eq!(exchange.bind("q", Bytes::from(none_at_all), none.clone()), Err(BindError::NoWeight));
+    }
+    for wrong in ["", "a", "1001"] {
         assert_eq!(exchange.bind("q", Bytes::from(wrong), none.clone()), Err(BindError::Weight), "{wrong}");
     }
     assert_eq!(route(&exchange, "a"), [""; 0]);

@@ -32,4 +32,6 @@ pub struct Delivery {
     pub retained: bool,
     /// Failed tries so far.
     pub delivery_count: u32,
+    /// Handings-out before this one; told by quorum groups only, as in RabbitMQ.
+    pub acquired_count: u32,
 }

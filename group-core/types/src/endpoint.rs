@@ -9,7 +9,7 @@
 
 use bytes::BytesMut;
 
-use crate::{Event, Request, Tally, Timestamp, Transmit};
+use crate::{Activity, EndpointReport, Event, Request, Tally, Timestamp, Transmit};
 
 /// One connection's protocol engine, without IO.
 pub trait Endpoint {
@@ -33,6 +33,16 @@ pub trait Endpoint {
 
     /// What became of messages that no group keeps.
     fn tally(&self) -> Tally;
+
+    /// What the client did since this was last asked; only AMQP counts that.
+    fn take_activity(&mut self) -> Option<Activity> {
+        None
+    }
+
+    /// What listings show of the connection.
+    fn report(&self) -> EndpointReport {
+        EndpointReport::default()
+    }
 
     /// The socket is to be closed once [`Endpoint::transmit`] is written.
     fn is_closing(&self) -> bool;

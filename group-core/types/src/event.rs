@@ -109,6 +109,11 @@ pub enum Event {
         /// Which.
         subscription: SubscriptionId,
     },
+    /// A subscription held deliveries for longer than its group allows: they went back to the group.
+    Overdue {
+        /// Which.
+        subscription: SubscriptionId,
+    },
     /// Publishes are held back because of a limit, or go on again.
     Blocked {
         /// Held back, or not any more.

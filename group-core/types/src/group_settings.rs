@@ -6,6 +6,7 @@
 
 /// Settings of a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a setting of its own")]
 pub struct GroupSettings {
     /// Failed tries allowed; one more and the message is rejected. `None`: unlimited.
     pub delivery_limit: Option<u32>,
@@ -35,6 +36,13 @@ pub struct GroupSettings {
     /// A message that is dropped for a reason that dead-letters it stays in the group, out of reach of members, until
     /// somebody says that it has been stored elsewhere.
     pub keeps_dead_letters: bool,
+    /// Which messages that come back wait for `retry`.
+    pub retry_after: RetryAfter,
+    /// No member gets a message: each waits until its own expiry, whatever waits before it, and is a dead letter then.
+    pub postpones: bool,
+    /// The rules of RabbitMQ's classic queues hold: a length limit is exact and is applied before what comes back goes out again,
+    /// and a get is served beside a single active member. Set only where one of them matters.
+    pub has_classic_rules: bool,
 }
 
 impl GroupSettings {
@@ -74,6 +82,18 @@ pub enum Overflow {
     RejectPublish,
     /// As `RejectPublish`, and the refused message is dead-lettered: it is told as dropped.
     RejectPublishDeadLetter,
+}
+
+/// Which messages wait before they are tried again.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum RetryAfter {
+    /// Those whose try counts as failed.
+    #[default]
+    Failure,
+    /// Those that were given back without a failure.
+    Release,
+    /// Both.
+    Either,
 }
 
 /// A delay that grows with the failed tries: `delay_ms_min` times their number, at most `delay_ms_max`.

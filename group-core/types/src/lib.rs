@@ -9,6 +9,7 @@
 
 extern crate alloc;
 
+mod activity;
 mod address;
 mod binary_text;
 mod connection;
@@ -27,13 +28,16 @@ mod message;
 mod outcome;
 mod properties;
 mod refusal;
+mod report;
 mod request;
 mod session;
 mod subscription;
 mod tally;
 mod topology;
+mod traffic;
 mod transmit;
 
+pub use activity::{Act, Activity};
 pub use address::{Address, AddressError, Level, Levels};
 pub use binary_text::binary_text;
 pub use connection::{CloseReason, Credentials, Identity};
@@ -42,7 +46,7 @@ pub use delivery::{Delivery, DeliveryKey};
 pub use endpoint::Endpoint;
 pub use event::{Completion, Event, PublishResult};
 pub use filter::{Filter, FilterLevel};
-pub use group_settings::{GroupSettings, Overflow, RetryDelay, Strategy};
+pub use group_settings::{GroupSettings, Overflow, RetryAfter, RetryDelay, Strategy};
 pub use hexadecimal::{from_hexadecimal, put_hexadecimal};
 pub use identifier::{
     ConnectionId, DeliveryId, Epoch, GroupId, LogIndex, MemberId, MessageId, PartitionId, PartitionKind, Stamp,
@@ -54,9 +58,11 @@ pub use message::{Message, Protocol};
 pub use outcome::Outcome;
 pub use properties::{HeaderValue, Headers, Properties, ReplyAddress};
 pub use refusal::{Refusal, RefusalKind};
+pub use report::{ChannelReport, ConsumerReport, EndpointReport};
 pub use request::{Authenticate, Copies, OpenSession, Publish, Request};
 pub use session::{InFlight, InFlightStage, SessionNote, SessionState, SessionSubscription, Will};
 pub use subscription::{RetainedDelivery, Settlement, Source, Subscribe, UnackedOnEnd};
 pub use tally::Tally;
 pub use topology::{Bind, BindTarget, DeclareExchange, DeclareGroup, ExchangeKind};
+pub use traffic::Traffic;
 pub use transmit::Transmit;

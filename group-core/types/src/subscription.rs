@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::{Outcome, SubscriptionId, Ticket};
+use crate::{Headers, Outcome, SubscriptionId, Ticket};
 
 /// What a subscription takes messages from.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,4 +78,6 @@ pub struct Subscribe {
     pub on_loss: Outcome,
     /// AMQP consumer tag, MQTT client id or NATS sid, for listings.
     pub label: Bytes,
+    /// The `x-` arguments of an AMQP consumer, to be checked against the type of its queue.
+    pub arguments: Headers,
 }

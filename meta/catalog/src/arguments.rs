@@ -2,6 +2,7 @@
 //! (as RabbitMQ 4.3 has it, but the width of an integer never matters). Unknown arguments are kept and not compared.
 
 use alloc::{
+    collections::BTreeSet,
     format,
     string::{String, ToString},
 };
@@ -19,7 +20,7 @@ use crate::{
 
 /// AMQP's word for where messages are kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum QueueType {
+pub enum QueueType {
     /// One replica.
     Classic,
     /// A majority.
@@ -28,11 +29,20 @@ pub(crate) enum QueueType {
 
 impl QueueType {
     /// The type that a stored class stands for: memory groups are classic ones that do not last.
-    pub(crate) fn of(class: StorageClass) -> Self {
+    #[must_use]
+    pub fn of(class: StorageClass) -> Self {
         if class == StorageClass::Quorum { Self::Quorum } else { Self::Classic }
     }
 
-    fn name(self) -> &'static str {
+    /// The type of that name.
+    #[must_use]
+    pub fn from_name(name: &str) -> Option<Self> {
+        [Self::Classic, Self::Quorum].into_iter().find(|known| known.name() == name)
+    }
+
+    /// What `x-queue-type` calls it.
+    #[must_use]
+    pub fn name(self) -> &'static str {
         match self {
             Self::Classic => "classic",
             Self::Quorum => "quorum",
@@ -62,10 +72,14 @@ const fn quorum(name: &'static str, check: Check) -> Argument {
     Argument { name, classic: false, quorum: true, check }
 }
 
+const fn stream(name: &'static str) -> Argument {
+    Argument { name, classic: false, quorum: false, check: |_, _| None }
+}
+
 /// All arguments that mean something, in the order in which they are checked. The retired ones (`x-queue-mode`,
 /// `x-queue-version`, `x-max-in-memory-…`) are not here: they are accepted and ignored. `x-delayed-retry-…` are
 /// RabbitMQ's, which has them on quorum queues only; `x-dispatch-strategy` and `x-deduplication-window` are our own.
-const ARGUMENTS: [Argument; 19] = [
+const ARGUMENTS: [Argument; 24] = [
     both("x-expires", check_expires),
     both("x-message-ttl", check_expiry),
     both("x-dead-letter-exchange", check_text),
@@ -76,20 +90,61 @@ const ARGUMENTS: [Argument; 19] = [
     classic("x-max-priority", check_max_priority),
     both("x-overflow", check_overflow),
     both("x-single-active-consumer", check_boolean),
+    quorum("x-consumer-timeout", check_not_negative),
+    quorum("x-consumer-disconnected-timeout", check_not_negative),
     quorum("x-quorum-initial-group-size", check_positive),
     quorum("x-delivery-limit", check_integer),
-    quorum("x-consumer-timeout", check_expires),
     both("x-queue-leader-locator", check_leader_locator),
     both("x-delayed-retry-type", check_delayed_retry_type),
     both("x-delayed-retry-min", check_expires),
     both("x-delayed-retry-max", check_delayed_retry_max),
     both("x-dispatch-strategy", check_dispatch_strategy),
     both("x-deduplication-window", check_expires),
+    stream("x-max-age"),
+    stream("x-stream-max-segment-size-bytes"),
+    stream("x-stream-filter-size-bytes"),
+    stream("x-initial-cluster-size"),
 ];
+
+/// The arguments of consumers.
+const OF_CONSUMERS: [Argument; 3] =
+    [both("x-priority", check_integer), quorum("x-consumer-timeout", check_not_negative), stream("x-stream-offset")];
+
+/// Which arguments RabbitMQ compares first when a queue is declared again: the first that differs is named.
+const COMPARED_OF_CLASSIC: &str = "expires message-ttl dead-letter-exchange dead-letter-routing-key max-length \
+    max-length-bytes max-priority overflow single-active-consumer queue-type";
+const COMPARED_OF_QUORUM: &str = "dead-letter-exchange dead-letter-routing-key dead-letter-strategy expires max-length \
+    max-length-bytes overflow single-active-consumer queue-type quorum-initial-group-size delivery-limit message-ttl \
+    queue-leader-locator consumer-disconnected-timeout";
+
+/// When a declare is checked. A log must always mean the same, so what earlier versions let pass is refused only before it gets
+/// there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Moment {
+    BeforeTheLog,
+    InTheLog,
+}
 
 /// The value of an argument; the first one, where it is given twice.
 pub(crate) fn find<'a>(arguments: &'a Headers, name: &str) -> Option<&'a HeaderValue> {
     arguments.iter().find(|(key, _)| key.as_ref() == name.as_bytes()).map(|(_, value)| value)
+}
+
+/// The names of those arguments that are accepted and have no effect here.
+pub fn retired_arguments(arguments: &Headers) -> impl Iterator<Item = &'static str> {
+    let retired = [
+        "x-queue-mode",
+        "x-queue-version",
+        "x-max-in-memory-length",
+        "x-max-in-memory-bytes",
+        "x-consumer-disconnected-timeout",
+    ];
+    retired.into_iter().filter(|name| find(arguments, name).is_some())
+}
+
+/// What is wrong with the value of one argument among `all`.
+pub(crate) fn fault_of(name: &str, value: &HeaderValue, all: &Headers) -> Option<String> {
+    (ARGUMENTS.iter().find(|argument| argument.name == name)?.check)(value, all)
 }
 
 /// Refuses arguments that are too large or too deep to be kept, whatever they mean.
@@ -126,24 +181,48 @@ pub(crate) fn queue_type(arguments: &Headers, which: &str) -> Result<Option<Queu
 }
 
 /// Checks the arguments of a group to be made.
-pub(crate) fn check_group(arguments: &Headers, queue_type: QueueType, which: &str) -> Result<(), Refusal> {
-    for argument in &ARGUMENTS {
-        if let Some(value) = find(arguments, argument.name)
-            && argument.is_of(queue_type)
-            && let Some(why) = (argument.check)(value, arguments)
-        {
+pub(crate) fn check_group(
+    arguments: &Headers,
+    queue_type: QueueType,
+    which: &str,
+    moment: Moment,
+) -> Result<(), Refusal> {
+    let is_late = |argument: &Argument| {
+        !(argument.classic || argument.quorum) || argument.name == "x-consumer-disconnected-timeout"
+    };
+    let known = ARGUMENTS.iter().filter(|argument| moment == Moment::BeforeTheLog || !is_late(argument));
+    check(known, arguments, queue_type, which)
+}
+
+/// Checks the arguments of a consumer.
+pub(crate) fn check_consumer(arguments: &Headers, queue_type: QueueType, which: &str) -> Result<(), Refusal> {
+    check(OF_CONSUMERS.iter(), arguments, queue_type, which)
+}
+
+/// Values first, then arguments that are for other types of queues.
+fn check<'a>(
+    known: impl Iterator<Item = &'a Argument>,
+    arguments: &Headers,
+    queue_type: QueueType,
+    which: &str,
+) -> Result<(), Refusal> {
+    let mut foreign = BTreeSet::new();
+    for argument in known {
+        let Some(value) = find(arguments, argument.name) else { continue };
+        if !argument.is_of(queue_type) {
+            foreign.insert(argument.name);
+        } else if let Some(why) = (argument.check)(value, arguments) {
             return Err(refusals::invalid_argument(argument.name, which, &why));
         }
     }
-    for argument in &ARGUMENTS {
-        if !argument.is_of(queue_type) && find(arguments, argument.name).is_some() {
-            return Err(Refusal::new(
-                RefusalKind::PreconditionFailed,
-                format!("invalid arg '{}' for {which} of queue type rabbit_{}_queue", argument.name, queue_type.name()),
-            ));
-        }
-    }
-    Ok(())
+    let Some(name) = foreign.first() else { return Ok(()) };
+    let text = format!("invalid arg '{name}' for {which} of queue type rabbit_{}_queue", queue_type.name());
+    Err(Refusal::new(RefusalKind::PreconditionFailed, text))
+}
+
+/// Earlier versions refuse this consumer timeout.
+pub(crate) fn has_unusual_timeout(arguments: &Headers) -> bool {
+    find(arguments, "x-consumer-timeout").is_some_and(|value| check_expires(value, arguments).is_some())
 }
 
 /// Whether `received` may redeclare a group that has `current`. A declare that names no type takes any.
@@ -154,10 +233,16 @@ pub(crate) fn check_group_equivalent(
     which: &str,
 ) -> Result<(), Refusal> {
     let queue_type = QueueType::of(class);
-    if let Some(value) = find(received, "x-queue-type") {
-        let stored = HeaderValue::Text(queue_type.name().into());
-        if *value != stored {
-            return Err(refusals::inequivalent("x-queue-type", which, &shown(Some(value)), &shown(Some(&stored))));
+    if current == received {
+        return Ok(());
+    }
+    let first = if queue_type == QueueType::Quorum { COMPARED_OF_QUORUM } else { COMPARED_OF_CLASSIC };
+    for name in first.split(' ').map(|name| format!("x-{name}")) {
+        if name != "x-queue-type" {
+            check_equivalent(&name, current, received, which)?;
+        } else if find(received, &name).is_some() {
+            let stored = Headers::from([(name.clone().into(), HeaderValue::Text(queue_type.name().into()))]);
+            check_equivalent(&name, &stored, received, which)?;
         }
     }
     for argument in ARGUMENTS.iter().filter(|argument| argument.is_of(queue_type)) {
@@ -172,16 +257,16 @@ pub(crate) fn check_equivalent(name: &str, current: &Headers, received: &Headers
     if current == received {
         return Ok(());
     }
-    Err(refusals::inequivalent(name, which, &shown(received), &shown(current)))
+    Err(refusals::inequivalent(name, which, &shown(received, current), &shown(current, received)))
 }
 
-/// The argument of an exchange that must be a text where it is given.
-pub(crate) fn check_alternate_exchange(arguments: &Headers, which: &str) -> Result<(), Refusal> {
-    match find(arguments, "alternate-exchange") {
+/// An argument that names an exchange must be a text where it is given.
+pub(crate) fn check_names_exchange(name: &str, arguments: &Headers, which: &str) -> Result<(), Refusal> {
+    match find(arguments, name) {
         None | Some(HeaderValue::Text(_)) => Ok(()),
         Some(other) => Err(Refusal::new(
             RefusalKind::PreconditionFailed,
-            format!("invalid type '{}' for arg 'alternate-exchange' in {which}", type_name(other)),
+            format!("invalid type '{}' for arg '{name}' in {which}", type_name(other)),
         )),
     }
 }
@@ -265,16 +350,8 @@ fn check_overflow(value: &HeaderValue, _: &Headers) -> Option<String> {
     one_of(value, &["drop-head", "reject-publish", "reject-publish-dlx"], "invalid_overflow")
 }
 
-/// `all` and `returned` would hold back what came back uncounted too, which no group does.
 fn check_delayed_retry_type(value: &HeaderValue, _: &Headers) -> Option<String> {
-    let HeaderValue::Text(text) = value else {
-        return Some(unacceptable(value));
-    };
-    match text.as_ref() {
-        b"disabled" | b"failed" => None,
-        b"all" | b"returned" => Some(format!("delayed_retry_type_not_implemented,{}", refusals::text(text))),
-        _ => Some("invalid_delayed_retry_type".to_string()),
-    }
+    one_of(value, &["disabled", "failed", "returned", "all"], "invalid_delayed_retry_type")
 }
 
 fn check_delayed_retry_max(value: &HeaderValue, arguments: &Headers) -> Option<String> {
@@ -306,8 +383,8 @@ fn unacceptable(value: &HeaderValue) -> String {
     format!("{{unacceptable_type,{}}}", type_name(value))
 }
 
-/// A value in the text of a mismatch.
-fn shown(value: Option<&HeaderValue>) -> String {
+/// A value in the text of a mismatch; with its type, where it stands against none.
+fn shown(value: Option<&HeaderValue>, other: Option<&HeaderValue>) -> String {
     let Some(value) = value else {
         return "none".to_string();
     };
@@ -316,13 +393,13 @@ fn shown(value: Option<&HeaderValue>) -> String {
         HeaderValue::Integer(number) => number.to_string(),
         HeaderValue::Boolean(flag) => flag.to_string(),
         HeaderValue::TimestampS(seconds) => seconds.to_string(),
-        HeaderValue::Void
-        | HeaderValue::Float(_)
-        | HeaderValue::Decimal { .. }
-        | HeaderValue::List(_)
-        | HeaderValue::Table(_) => format!("{value:?}"),
+        HeaderValue::Void => String::from("undefined"),
+        HeaderValue::Float(number) => format!("{number:?}"),
+        HeaderValue::Decimal { scale, value } => format!("{{{scale},{value}}}"),
+        HeaderValue::List(values) => format!("{values:?}"),
+        HeaderValue::Table(fields) => format!("{fields:?}"),
     };
-    format!("the value '{text}' of type '{}'", type_name(value))
+    if other.is_some() { format!("'{text}'") } else { format!("the value '{text}' of type '{}'", type_name(value)) }
 }
 
 /// RabbitMQ's name of a value's type. The width of an integer is not kept, so it is told from its value.

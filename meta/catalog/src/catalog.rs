@@ -5,6 +5,7 @@ mod bindings;
 mod exchanges;
 mod groups;
 mod nodes;
+mod parameters;
 mod shares;
 mod vhosts;
 
@@ -15,7 +16,8 @@ use alloc::{
 };
 
 use braid_types::{
-    Address, ConnectionId, CorruptBytes, Filter, GroupId, Headers, Machine, PartitionId, Protocol, Refusal, Stamp,
+    Address, ConnectionId, CorruptBytes, Filter, GroupId, HeaderValue, Headers, Machine, PartitionId, Protocol,
+    Refusal, Stamp,
 };
 use bytes::{Bytes, BytesMut};
 
@@ -33,6 +35,8 @@ pub enum RouteError {
     NoExchange,
     /// The exchange cannot be published to.
     Internal,
+    /// The message is to wait at an exchange whose group went with its nodes; declaring the exchange again makes a new one.
+    NowhereToWait,
 }
 
 /// Where a message is published to.
@@ -44,6 +48,8 @@ pub struct Publish<'a> {
     pub key: &'a [u8],
     /// The key as a canonical address, where it is one.
     pub address: Option<&'a Address>,
+    /// The message has waited at that exchange, and waits at no other.
+    pub has_waited: bool,
 }
 
 /// The catalog. See the crate's documentation.
@@ -54,6 +60,7 @@ pub struct Catalog {
     pub(crate) vhosts: BTreeMap<Bytes, Vhost>,
     pub(crate) users: BTreeMap<Bytes, Arc<UserRow>>,
     pub(crate) placement: Placement,
+    pub(crate) globals: BTreeMap<Bytes, HeaderValue>,
     pub(crate) by_id: BTreeMap<GroupId, Arc<GroupRow>>,
     /// The last id that was given to a group, and the last number to a vhost.
     pub(crate) last_group: u64,
@@ -137,7 +144,7 @@ impl Catalog {
         headers: &mut dyn FnMut() -> Headers,
         targets: &mut Vec<Arc<GroupRow>>,
     ) -> Result<(), RouteError> {
-        self.route_from(None, vhost, Publish { exchange, key, address }, headers, targets).map(drop)
+        self.route_from(None, vhost, Publish { exchange, key, address, has_waited: false }, headers, targets).map(drop)
     }
 
     /// As [`Catalog::route`], when the publisher's protocol is known: a pattern of its own protocol that begins with a
@@ -155,14 +162,14 @@ impl Catalog {
         headers: &mut dyn FnMut() -> Headers,
         targets: &mut Vec<Arc<GroupRow>>,
     ) -> Result<bool, RouteError> {
-        let Publish { exchange: name, key, address } = publish;
+        let Publish { exchange: name, key, address, has_waited } = publish;
         let vhost = self.vhosts.get(vhost).ok_or(RouteError::NoVhost)?;
         if name.is_empty() {
-            targets.extend(vhost.groups.get(key).map(Arc::clone));
+            targets.extend(vhost.groups.get(key).filter(|row| !row.is_postponed()).map(Arc::clone));
             return Ok(false);
         }
         let mut exchange = vhost.exchanges.get(name).ok_or(RouteError::NoExchange)?;
-        if exchange.row.internal {
+        if exchange.row.internal && !has_waited {
             return Err(RouteError::Internal);
         }
         let (mut next, mut seen) = (Vec::new(), BTreeSet::new());
@@ -170,15 +177,19 @@ impl Catalog {
         loop {
             is_topic |= exchange.row.name == exchange::TOPIC;
             let before = targets.len() + next.len();
-            exchange.routes.route(key, address, origin, headers, |target| match target {
-                Target::Group(group) if vhost.is_routed_to(*group) => {
-                    targets.extend(self.by_id.get(group).map(Arc::clone));
-                }
-                Target::Group(_) => {}
-                Target::Exchange(name) => next.push(&name[..]),
-            });
+            if exchange.row.delays && !has_waited && exchange::delay_ms(&headers()).is_some() {
+                targets.push(Arc::clone(vhost.postponed(&exchange.row.name).ok_or(RouteError::NowhereToWait)?));
+            } else {
+                exchange.routes.route(key, address, origin, headers, |target| match target {
+                    Target::Group(group) if vhost.is_routed_to(*group) => {
+                        targets.extend(self.by_id.get(group).map(Arc::clone));
+                    }
+                    Target::Group(_) => {}
+                    Target::Exchange(name) => next.push(&name[..]),
+                });
+            }
             if targets.len() + next.len() == before {
-                next.extend(exchange.row.alternate());
+                next.extend(exchange.alternate.as_deref());
             }
             if next.is_empty() {
                 break;
@@ -352,15 +363,39 @@ impl Catalog {
         }
     }
 
+    /// The reply to a declare that need not go to the log: the same is there already, or its arguments are wrong.
+    #[must_use]
+    pub fn foresee(&self, command: &Command) -> Option<Reply> {
+        if let Command::DeclareGroup { vhost, name, durable, exclusive, auto_delete, arguments, suffix, node } =
+            command.clone()
+        {
+            let wanted = groups::Wanted { vhost, name, durable, exclusive, auto_delete, arguments, node };
+            return self.foresee_group(wanted, suffix);
+        }
+        let Command::DeclareExchange { vhost, name, kind, durable, auto_delete, internal, arguments } = command.clone()
+        else {
+            return None;
+        };
+        let row = self.exchange(&vhost, &name).filter(|row| !row.delays)?;
+        let wanted = exchanges::Wanted { vhost, name, kind, durable, auto_delete, internal, arguments };
+        exchanges::check_equivalent(row, &wanted).ok().map(|()| Reply::Done)
+    }
+
     /// The vhost, for a command that changes it.
     fn vhost_mut(&mut self, vhost: &[u8]) -> Result<&mut Vhost, Refusal> {
         self.vhosts.get_mut(vhost).ok_or_else(|| refusals::no_vhost(vhost))
     }
 
+    fn raise_level(&mut self, level: u32) -> Reply {
+        self.level = self.level.max(level);
+        Reply::Done
+    }
+
     fn carry_out(&mut self, command: Command, changes: &mut Changes<'_>) -> Result<Reply, Refusal> {
         match command {
             Command::CreateVhost { name } => self.create_vhost(name),
-            Command::DeleteVhost { name } => Ok(self.delete_vhost(&name, changes)),
+            Command::DeleteVhost { name } => self.delete_vhost(&name, changes),
+            Command::SetParameter(parameter) => self.set_parameter(*parameter, changes),
             Command::PutUser { name, password_hash, tags, may_all } => {
                 self.put_user(name, password_hash, tags, may_all, changes)
             }
@@ -390,10 +425,7 @@ impl Catalog {
                 self.placement.vacate(node, changes);
                 Ok(Reply::Done)
             }
-            Command::RaiseLevel { level } => {
-                self.level = self.level.max(level);
-                Ok(Reply::Done)
-            }
+            Command::RaiseLevel { level } => Ok(self.raise_level(level)),
             Command::PartitionOut { node, partition } => {
                 self.placement.take_out(node, partition);
                 Ok(Reply::Done)
@@ -439,6 +471,9 @@ impl Machine for Catalog {
         }
         let mut changes = Changes::new(effects);
         let reply = self.carry_out(command, &mut changes).unwrap_or_else(Reply::Refused);
+        while let Some(group) = changes.next_orphan() {
+            self.delete_group(group, &mut changes);
+        }
         changes.finish();
         reply
     }

@@ -6,7 +6,7 @@ use alloc::{
     vec::Vec,
 };
 
-use braid_types::PartitionId;
+use braid_types::{GroupId, PartitionId};
 use bytes::Bytes;
 
 use crate::{Effect, GroupRow, NodeRow, Replicas};
@@ -19,6 +19,7 @@ pub(crate) struct Changes<'a> {
     nodes: BTreeMap<u64, Option<NodeRow>>,
     replicas: BTreeMap<PartitionId, Replicas>,
     resolutions: BTreeSet<(Bytes, Bytes)>,
+    orphans: Vec<GroupId>,
 }
 
 impl<'a> Changes<'a> {
@@ -30,6 +31,7 @@ impl<'a> Changes<'a> {
             nodes: BTreeMap::new(),
             replicas: BTreeMap::new(),
             resolutions: BTreeSet::new(),
+            orphans: Vec::new(),
         }
     }
 
@@ -48,6 +50,15 @@ impl<'a> Changes<'a> {
     pub(crate) fn group_deleted(&mut self, row: &Arc<GroupRow>) {
         self.effects.push(Effect::GroupDeleted(Arc::clone(row)));
         self.routes = true;
+    }
+
+    /// The exchange of a group of postponed messages is gone: the group goes before the command ends.
+    pub(crate) fn orphan(&mut self, group: GroupId) {
+        self.orphans.push(group);
+    }
+
+    pub(crate) fn next_orphan(&mut self) -> Option<GroupId> {
+        self.orphans.pop()
     }
 
     pub(crate) fn routes_changed(&mut self) {

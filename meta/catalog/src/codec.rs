@@ -157,6 +157,10 @@ pub(crate) fn get_headers(input: &mut Bytes) -> Result<Headers, CorruptBytes> {
     get_headers_within(input, ARGUMENTS_DEPTH_MAX)
 }
 
+pub(crate) fn get_value(input: &mut Bytes) -> Result<HeaderValue, CorruptBytes> {
+    get_value_within(input, ARGUMENTS_DEPTH_MAX)
+}
+
 fn get_headers_within(input: &mut Bytes, depth: usize) -> Result<Headers, CorruptBytes> {
     get_list(input, |input| Ok((get_bytes(input)?, get_value_within(input, depth)?)))
 }

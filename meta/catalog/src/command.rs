@@ -2,14 +2,19 @@
 
 use alloc::{boxed::Box, string::String, vec::Vec};
 
-use braid_types::{BindTarget, ConnectionId, Filter, GroupId, Headers, PartitionId};
+use braid_types::{BindTarget, ConnectionId, Filter, GroupId, Headers, PartitionId, RetryAfter};
 use bytes::Bytes;
 
-use crate::{Quota, QuotaOf, Rights};
+use crate::{
+    Parameter, Quota, QuotaOf, Rights,
+    arguments::{find, has_unusual_timeout},
+    exchange::DELAYING,
+    options::retry_after,
+};
 
 /// What this program reads of commands and catalogs: it grows with every new kind of command and every new form of the catalog.
 /// That of a cluster is the lowest of its nodes.
-pub const LEVEL: u32 = 1;
+pub const LEVEL: u32 = 2;
 
 /// A command. One that cannot be carried out changes nothing and is answered by [`crate::Reply::Refused`].
 #[derive(Clone, Debug, PartialEq)]
@@ -51,6 +56,8 @@ pub enum Command {
         /// All of it.
         quota: Quota,
     },
+    /// Sets a policy, the profile of a vhost or a global parameter. Answer: `Done`.
+    SetParameter(Box<Parameter>),
     /// Removes a user. Answer: `Done`, also when there was none.
     DeleteUser {
         /// Its name.
@@ -246,9 +253,21 @@ pub enum Command {
 impl Command {
     /// It may be proposed as soon as the cluster has this level: before that, some node does not read it.
     #[must_use]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "all other commands were there from the start")]
     pub fn level(&self) -> u32 {
-        let is_new = matches!(self, Self::RenewReplica { .. } | Self::VacateNode { .. });
-        let has_new = matches!(self, Self::DeclareExchange { kind, .. } if kind.as_ref() == b"x-consistent-hash");
-        u32::from(is_new || has_new)
+        match self {
+            Self::SetParameter(_) => 2,
+            Self::DeclareGroup { arguments, .. }
+                if retry_after(arguments) != RetryAfter::Failure || has_unusual_timeout(arguments) =>
+            {
+                2
+            }
+            Self::DeclareExchange { kind, .. } if kind == DELAYING => 2,
+            Self::DeclareExchange { kind, arguments, .. } if kind == "x-consistent-hash" => {
+                1 + u32::from(find(arguments, "hash-property").is_some())
+            }
+            Self::RenewReplica { .. } | Self::VacateNode { .. } => 1,
+            _ => 0,
+        }
     }
 }

@@ -12,7 +12,7 @@ use crate::{GroupRow, NodeRow, Replicas};
 pub enum Effect {
     /// A group was made.
     GroupCreated(Arc<GroupRow>),
-    /// A group's row changed: its class was raised, or it was placed anew.
+    /// A group's row changed: its class was raised, it was placed anew, or a policy gives it other options.
     GroupChanged(Arc<GroupRow>),
     /// A group is gone, with its bindings.
     GroupDeleted(Arc<GroupRow>),

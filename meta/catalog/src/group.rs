@@ -1,9 +1,9 @@
 //! The row of a group: its identity, properties and place. Never its messages or members.
 
-use braid_types::{ConnectionId, Epoch, Filter, GroupId, Headers, PartitionId};
+use braid_types::{ConnectionId, Epoch, Filter, GroupId, Headers, PartitionId, Refusal, RefusalKind};
 use bytes::Bytes;
 
-use crate::{GroupOptions, StorageClass};
+use crate::{GroupOptions, QueueType, StorageClass, arguments, refusals};
 
 /// What made a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,6 +16,11 @@ pub enum GroupKind {
         share: Bytes,
         /// The filter whose messages it gets.
         filter: Filter,
+    },
+    /// An `x-delayed-message` exchange, whose messages wait here for their time. It comes and goes with the exchange.
+    Postponed {
+        /// The exchange.
+        exchange: Bytes,
     },
 }
 
@@ -40,7 +45,7 @@ pub struct GroupRow {
     pub exclusive: Option<ConnectionId>,
     /// Arguments, as declared.
     pub arguments: Headers,
-    /// What the arguments mean.
+    /// What the arguments and its policies mean.
     pub options: GroupOptions,
     /// The partition that carries it.
     pub partition: PartitionId,
@@ -57,12 +62,66 @@ impl GroupRow {
         matches!(self.kind, GroupKind::Shared { .. })
     }
 
+    /// Messages of a delaying exchange wait in it.
+    #[must_use]
+    pub fn is_postponed(&self) -> bool {
+        matches!(self.kind, GroupKind::Postponed { .. })
+    }
+
+    /// Whether it takes such a consumer.
+    ///
+    /// # Errors
+    /// The arguments are wrong, or the group is not one for it.
+    pub fn check_consumer(&self, arguments: &Headers, is_exclusive: bool) -> Result<(), Refusal> {
+        if self.is_postponed() {
+            return Err(refusals::postponed_group(&self.name, &self.vhost));
+        }
+        arguments::check_consumer(
+            arguments,
+            QueueType::of(self.class),
+            &refusals::group_text(&self.name, &self.vhost),
+        )?;
+        if is_exclusive && !self.ranks_consumers() {
+            return Err(refusals::in_exclusive_use(&self.name, &self.vhost));
+        }
+        Ok(())
+    }
+
+    /// Priorities and exclusiveness of consumers count: not in a classic queue with a single active one, which is the oldest.
+    #[must_use]
+    pub fn ranks_consumers(&self) -> bool {
+        !(self.options.settings.single_active && self.options.settings.has_classic_rules)
+    }
+
+    /// Whether single messages may be taken from it.
+    ///
+    /// # Errors
+    /// It is a quorum queue with a single active consumer.
+    pub fn check_get(&self) -> Result<(), Refusal> {
+        if self.class != StorageClass::Quorum || !self.options.settings.single_active {
+            return Ok(());
+        }
+        let which = refusals::group_text(&self.name, &self.vhost);
+        let why = "basic.get operations are not supported by quorum queues with single active consumer";
+        Err(Refusal::new(RefusalKind::ResourceLocked, alloc::format!("cannot obtain access to locked {which}. {why}")))
+    }
+
+    /// The options that it has with these arguments.
+    pub(crate) fn options_by(&self, arguments: &Headers) -> GroupOptions {
+        if self.is_postponed() {
+            GroupOptions::of_postponed()
+        } else {
+            GroupOptions::from_arguments(arguments, self.class)
+        }
+    }
+
     /// Nothing of it is left when its leader's process ends.
     #[must_use]
     pub fn dies_with_leader(&self) -> bool {
         match self.kind {
             GroupKind::Declared => !self.durable || self.exclusive.is_some(),
             GroupKind::Shared { .. } => self.class <= StorageClass::Memory,
+            GroupKind::Postponed { .. } => false,
         }
     }
 

@@ -69,3 +69,21 @@ pub const VOTERS_DEFAULT: usize = 3;
 
 /// Most replicas that decide: three of them may be gone.
 pub const VOTERS_MAX: usize = 7;
+
+/// Policies of one vhost, the operator's included. Each new group is matched against all of them.
+pub const POLICIES_PER_VHOST_MAX: usize = 1_024;
+
+/// Bytes of a policy's pattern.
+pub const PATTERN_BYTES_MAX: usize = 4_096;
+
+/// Bytes that the automaton of such a pattern may take.
+pub const PATTERN_AUTOMATON_BYTES_MAX: usize = 256 * 1024;
+
+/// Steps back that such a pattern may take on one name; beyond them it does not match. The catalog is held meanwhile.
+pub const PATTERN_BACKTRACKS_MAX: usize = 10_000;
+
+/// Global parameters.
+pub const GLOBALS_MAX: usize = 256;
+
+/// Bytes of the description and the tags of a vhost together.
+pub const PROFILE_BYTES_MAX: usize = 4_096;

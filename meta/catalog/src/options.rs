@@ -1,6 +1,6 @@
-//! What a group's arguments mean, parsed once when it is declared. Absent stays absent: policies may fill it later.
+//! What a group's arguments mean, with those that policies add: parsed when it is declared, and when a policy changes.
 
-use braid_types::{GroupSettings, HeaderValue, Headers, Overflow, RetryDelay, Strategy};
+use braid_types::{GroupSettings, HeaderValue, Headers, Overflow, RetryAfter, RetryDelay, Strategy};
 use bytes::Bytes;
 
 use crate::{
@@ -11,6 +11,9 @@ use crate::{
         VOTERS_MAX,
     },
 };
+
+/// The arguments for which classic queues have rules of their own.
+const OF_CLASSIC_RULES: [&str; 3] = ["x-max-length", "x-max-length-bytes", "x-single-active-consumer"];
 
 /// How surely a message is dead-lettered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -72,9 +75,13 @@ impl GroupOptions {
             message_ttl_ms: number("x-message-ttl"),
             expires_ms: number("x-expires"),
             retry: retry(arguments),
-            member_timeout_ms: number("x-consumer-timeout"),
+            member_timeout_ms: number("x-consumer-timeout").map(|timeout_ms| timeout_ms.max(1)),
             token_window_ms: number("x-deduplication-window"),
             keeps_dead_letters: dead_letters.is_some(),
+            retry_after: retry_after(arguments),
+            postpones: false,
+            has_classic_rules: class != StorageClass::Quorum
+                && OF_CLASSIC_RULES.iter().any(|name| find(arguments, name).is_some()),
         };
         let initial_group_size =
             integer(arguments, "x-quorum-initial-group-size").and_then(|value| u32::try_from(value).ok());
@@ -87,9 +94,9 @@ impl GroupOptions {
         asked.min(VOTERS_MAX) | 1
     }
 
-    /// Those of a group that a `$share` subscription makes.
-    pub(crate) fn of_share(class: StorageClass) -> Self {
-        let settings = GroupSettings { priority_max: priority_max(&Headers::new(), class), ..GroupSettings::default() };
+    /// Those of a group in which messages wait for their time at an exchange.
+    pub(crate) fn of_postponed() -> Self {
+        let settings = GroupSettings { postpones: true, keeps_dead_letters: true, ..GroupSettings::default() };
         Self { settings, ..Self::default() }
     }
 }
@@ -124,7 +131,7 @@ fn retry(arguments: &Headers) -> Option<RetryDelay> {
     let number = |name: &str| integer(arguments, name).and_then(|value| u64::try_from(value).ok());
     let (shortest, longest) = (number("x-delayed-retry-min"), number("x-delayed-retry-max"));
     let is_wanted = match text(arguments, "x-delayed-retry-type").as_deref() {
-        Some(kind) => kind == b"failed",
+        Some(kind) => kind != b"disabled",
         None => shortest.is_some() || longest.is_some(),
     };
     if !is_wanted {
@@ -133,6 +140,14 @@ fn retry(arguments: &Headers) -> Option<RetryDelay> {
     let delay_ms_max = longest.unwrap_or_else(|| shortest.unwrap_or(0).max(DELAYED_RETRY_LONGEST_DEFAULT_MS));
     let delay_ms_min = shortest.unwrap_or_else(|| delay_ms_max.min(DELAYED_RETRY_SHORTEST_DEFAULT_MS));
     Some(RetryDelay { delay_ms_min, delay_ms_max })
+}
+
+pub(crate) fn retry_after(arguments: &Headers) -> RetryAfter {
+    match text(arguments, "x-delayed-retry-type").as_deref() {
+        Some(b"returned") => RetryAfter::Release,
+        Some(b"all") => RetryAfter::Either,
+        _ => RetryAfter::Failure,
+    }
 }
 
 fn integer(arguments: &Headers, name: &str) -> Option<i64> {

@@ -57,6 +57,12 @@ pub fn locked(name: &[u8], vhost: &[u8]) -> Refusal {
     )
 }
 
+/// A consumer cannot have the group alone, or another one has.
+#[must_use]
+pub fn in_exclusive_use(name: &[u8], vhost: &[u8]) -> Refusal {
+    Refusal::new(RefusalKind::AccessRefused, format!("{} in exclusive use", group_text(name, vhost)))
+}
+
 /// An exchange that cannot be published to.
 #[must_use]
 pub fn internal_exchange(name: &[u8], vhost: &[u8]) -> Refusal {
@@ -114,11 +120,22 @@ pub(crate) fn limit(what: &str) -> Refusal {
     Refusal::new(RefusalKind::LimitReached, format!("{what} limit is reached"))
 }
 
-/// Bytes of a name as text for people.
+pub(crate) fn protected(vhost: &[u8]) -> Refusal {
+    Refusal::new(RefusalKind::PreconditionFailed, format!("vhost '{}' is protected from deletion", text(vhost)))
+}
+
+/// A group of postponed messages can be counted and purged; all else is its exchange's business.
+#[must_use]
+pub fn postponed_group(name: &[u8], vhost: &[u8]) -> Refusal {
+    let text = format!("operation not permitted on {}: it belongs to an exchange", group_text(name, vhost));
+    Refusal::new(RefusalKind::AccessRefused, text)
+}
+
 pub(crate) fn too_early() -> Refusal {
     Refusal::new(RefusalKind::Unavailable, "some nodes are of an earlier version, and do not know that yet")
 }
 
+/// Bytes of a name as text for people.
 pub(crate) fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).to_string()
 }

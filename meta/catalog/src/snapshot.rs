@@ -5,17 +5,18 @@
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
-use braid_types::{CorruptBytes, Epoch, ExchangeKind, Filter, GroupId, PartitionId, Wire};
+use braid_types::{CorruptBytes, Epoch, Filter, GroupId, PartitionId, Wire};
 use bytes::{BufMut, Bytes, BytesMut};
 
 use crate::{
-    Binding, Catalog, ExchangeRow, GroupKind, GroupOptions, GroupRow, Node, NodeRow, NodeState, Quota, Rights,
-    StorageClass, Target, UserRow,
+    Binding, Catalog, ExchangeRow, GroupKind, GroupOptions, GroupRow, Node, NodeRow, NodeState, Parameter, Quota,
+    Rights, StorageClass, Target, UserRow,
     changes::Changes,
     codec::{
         get_bool, get_bytes, get_connection, get_count, get_headers, get_list, get_string, get_u8, get_u32, get_u64,
         get_u128, put_bool, put_bytes, put_connection, put_count, put_headers,
     },
+    exchange::{DELAYING, kind_of},
     limits::PARTITIONS_PER_KIND_MAX,
     replicas::Replicas,
     replicated::Replicated,
@@ -23,9 +24,12 @@ use crate::{
 };
 
 /// The version of this form.
-const VERSION: u8 = 9;
+const VERSION: u8 = 10;
 
-/// The one before, without a level, in which no replica had begun anew. It is still read, and written as long as there are nodes
+/// The one before, without parameters. It is still read, and written at level 1.
+const NO_PARAMETERS: u8 = 9;
+
+/// The one before that, without a level, in which no replica had begun anew. It is still read, and written as long as there are nodes
 /// that read no other.
 const NO_LEVEL: u8 = 8;
 
@@ -51,7 +55,12 @@ const CORRUPT: CorruptBytes = CorruptBytes { what: "catalog snapshot" };
 
 pub(crate) fn write(catalog: &Catalog, out: &mut BytesMut) {
     let has_level = catalog.level > 0;
-    out.put_u8(if has_level { VERSION } else { NO_LEVEL });
+    let version = match catalog.level {
+        0 => NO_LEVEL,
+        1 => NO_PARAMETERS,
+        _ => VERSION,
+    };
+    out.put_u8(version);
     if has_level {
         out.put_u32_le(catalog.level);
     }
@@ -107,6 +116,11 @@ pub(crate) fn write(catalog: &Catalog, out: &mut BytesMut) {
         write_vhost(vhost, out);
     }
     write_members(catalog, out);
+    if version > NO_PARAMETERS {
+        let parameters = catalog.parameters();
+        put_count(out, parameters.len());
+        parameters.iter().for_each(|parameter| parameter.put(out));
+    }
 }
 
 pub(crate) fn read(input: &mut Bytes) -> Result<Catalog, CorruptBytes> {
@@ -144,6 +158,9 @@ pub(crate) fn read(input: &mut Bytes) -> Result<Catalog, CorruptBytes> {
         read_members(&mut catalog, input)?;
     } else {
         catalog.know_the_one_node();
+    }
+    if version > NO_PARAMETERS {
+        catalog.restore_parameters(get_list(input, Parameter::get)?).map_err(|_| CORRUPT)?;
     }
     catalog.check_invariants().map_err(|_| CORRUPT)?;
     Ok(catalog)
@@ -339,7 +356,7 @@ fn read_user(version: u8, input: &mut Bytes) -> Result<UserRow, CorruptBytes> {
 
 fn write_exchange(row: &ExchangeRow, out: &mut BytesMut) {
     put_bytes(out, &row.name);
-    put_bytes(out, row.kind.name().as_bytes());
+    put_bytes(out, row.type_name().as_bytes());
     put_bool(out, row.durable);
     put_bool(out, row.auto_delete);
     put_bool(out, row.internal);
@@ -347,15 +364,11 @@ fn write_exchange(row: &ExchangeRow, out: &mut BytesMut) {
 }
 
 fn read_exchange(vhost: &Bytes, input: &mut Bytes) -> Result<ExchangeRow, CorruptBytes> {
-    Ok(ExchangeRow {
-        vhost: vhost.clone(),
-        name: get_bytes(input)?,
-        kind: ExchangeKind::from_name(&get_bytes(input)?).ok_or(CORRUPT)?,
-        durable: get_bool(input)?,
-        auto_delete: get_bool(input)?,
-        internal: get_bool(input)?,
-        arguments: get_headers(input)?,
-    })
+    let (name, type_name) = (get_bytes(input)?, get_bytes(input)?);
+    let (durable, auto_delete, internal) = (get_bool(input)?, get_bool(input)?, get_bool(input)?);
+    let arguments = get_headers(input)?;
+    let (kind, delays) = (kind_of(&type_name, &arguments).ok_or(CORRUPT)?, type_name == DELAYING);
+    Ok(ExchangeRow { vhost: vhost.clone(), name, kind, delays, durable, auto_delete, internal, arguments })
 }
 
 pub(crate) fn write_group(row: &GroupRow, out: &mut BytesMut) {
@@ -367,6 +380,10 @@ pub(crate) fn write_group(row: &GroupRow, out: &mut BytesMut) {
             out.put_u8(1);
             put_bytes(out, share);
             filter.encode(out);
+        }
+        GroupKind::Postponed { exchange } => {
+            out.put_u8(2);
+            put_bytes(out, exchange);
         }
     }
     out.put_u8(match row.class {
@@ -389,6 +406,7 @@ pub(crate) fn read_group(vhost: &Bytes, input: &mut Bytes) -> Result<GroupRow, C
     let kind = match get_u8(input)? {
         0 => GroupKind::Declared,
         1 => GroupKind::Shared { share: get_bytes(input)?, filter: Filter::decode(input)? },
+        2 => GroupKind::Postponed { exchange: get_bytes(input)? },
         _ => return Err(CORRUPT),
     };
     let class = match get_u8(input)? {
@@ -400,11 +418,7 @@ pub(crate) fn read_group(vhost: &Bytes, input: &mut Bytes) -> Result<GroupRow, C
     };
     let (durable, auto_delete, exclusive) = (get_bool(input)?, get_bool(input)?, get_connection(input)?);
     let arguments = get_headers(input)?;
-    let options = match kind {
-        GroupKind::Declared => GroupOptions::from_arguments(&arguments, class),
-        GroupKind::Shared { .. } => GroupOptions::of_share(class),
-    };
-    Ok(GroupRow {
+    let row = GroupRow {
         id,
         vhost: vhost.clone(),
         name,
@@ -414,9 +428,10 @@ pub(crate) fn read_group(vhost: &Bytes, input: &mut Bytes) -> Result<GroupRow, C
         auto_delete,
         exclusive,
         arguments,
-        options,
+        options: GroupOptions::default(),
         partition: PartitionId(get_u32(input)?),
         leader: get_u64(input)?,
         epoch: Epoch(get_u64(input)?),
-    })
+    };
+    Ok(GroupRow { options: row.options_by(&row.arguments), ..row })
 }

@@ -13,22 +13,21 @@ use alloc::{
 };
 
 use braid_routing::{BindError, Exchange};
-use braid_types::{Filter, GroupId, HeaderValue, Protocol, Refusal, RefusalKind};
+use braid_types::{Filter, GroupId, Protocol, Refusal, RefusalKind};
 use bytes::Bytes;
 
 use crate::{
-    Binding, ExchangeRow, GroupKind, GroupRow, Quota, Target, binding::BindingTable, changes::Changes, exchange,
-    refusals,
+    Binding, ExchangeRow, GroupKind, GroupRow, Profile, Quota, Target, binding::BindingTable, changes::Changes,
+    exchange, policies::Policies, refusals,
 };
-
-/// The argument of an `x-consistent-hash` exchange that names the header to look at.
-const HASH_HEADER: &[u8] = b"hash-header";
 
 /// An exchange and what it routes.
 #[derive(Debug)]
 pub(crate) struct ExchangeState {
     pub(crate) row: Arc<ExchangeRow>,
     pub(crate) routes: Exchange<Target>,
+    /// The exchange that gets what this one routes to nobody, by its argument or its policy.
+    pub(crate) alternate: Option<Bytes>,
 }
 
 /// One vhost with its exchanges, groups and bindings.
@@ -39,6 +38,8 @@ pub(crate) struct Vhost {
     pub(crate) number: u32,
     /// How much all in it may have.
     pub(crate) quota: Quota,
+    pub(crate) profile: Profile,
+    pub(crate) policies: Policies,
     pub(crate) exchanges: BTreeMap<Bytes, ExchangeState>,
     pub(crate) groups: BTreeMap<Bytes, Arc<GroupRow>>,
     pub(crate) bindings: BindingTable,
@@ -54,6 +55,8 @@ impl Vhost {
             name,
             number,
             quota: Quota::default(),
+            profile: Profile::default(),
+            policies: Policies::default(),
             exchanges: BTreeMap::new(),
             groups: BTreeMap::new(),
             bindings: BindingTable::default(),
@@ -66,6 +69,7 @@ impl Vhost {
                 vhost: vhost.name.clone(),
                 name: Bytes::from_static(name),
                 kind,
+                delays: false,
                 durable: true,
                 auto_delete: false,
                 internal: false,
@@ -87,10 +91,9 @@ impl Vhost {
     }
 
     pub(crate) fn insert_exchange(&mut self, row: ExchangeRow) {
-        let header = row.arguments.iter().find(|(name, _)| name.as_ref() == HASH_HEADER);
-        let header = if let Some((_, HeaderValue::Text(header))) = header { Some(header.clone()) } else { None };
-        let routes = Exchange::new(row.kind).by_header(header);
-        self.exchanges.insert(row.name.clone(), ExchangeState { row: Arc::new(row), routes });
+        let (routes, alternate) =
+            (Exchange::new(row.kind).by_header(row.hashed_header()), self.policies.alternate(&row));
+        self.exchanges.insert(row.name.clone(), ExchangeState { row: Arc::new(row), routes, alternate });
     }
 
     /// Puts a new group in, or a new row of a known one in its place.
@@ -161,7 +164,7 @@ impl Vhost {
             if let Some(exchange) = self.exchanges.get_mut(&binding.exchange) {
                 exchange.routes.unbind(&binding.target, &binding.key, &binding.arguments);
                 if exchange.row.auto_delete && self.bindings.of_exchange(&binding.exchange).next().is_none() {
-                    self.exchanges.remove(&binding.exchange);
+                    self.forget_exchange(&binding.exchange, changes);
                     let target = Target::Exchange(binding.exchange.clone());
                     doomed.extend(self.bindings.of_target(&target).map(Arc::clone));
                 }
@@ -175,7 +178,7 @@ impl Vhost {
         let target = Target::Exchange(name.clone());
         let doomed = self.bindings.of_exchange(name).chain(self.bindings.of_target(&target)).map(Arc::clone).collect();
         self.remove_bindings(doomed, changes);
-        self.exchanges.remove(name);
+        self.forget_exchange(name, changes);
         changes.routes_changed();
     }
 
@@ -187,6 +190,18 @@ impl Vhost {
     /// The shared groups, for the check of invariant 6.
     pub(crate) fn shared_groups(&self) -> impl Iterator<Item = &Arc<GroupRow>> {
         self.shared.values().flat_map(BTreeMap::values)
+    }
+
+    /// The group in which the messages of a delaying exchange wait.
+    pub(crate) fn postponed(&self, exchange: &[u8]) -> Option<&Arc<GroupRow>> {
+        self.groups.get(&exchange::postponed_name(exchange))
+    }
+
+    fn forget_exchange(&mut self, name: &Bytes, changes: &mut Changes<'_>) {
+        self.exchanges.remove(name);
+        if let Some(row) = self.postponed(name) {
+            changes.orphan(row.id);
+        }
     }
 
     /// Rule 1 alone.
@@ -242,6 +257,7 @@ impl Vhost {
 fn bind_refusal(error: BindError, exchange: &[u8], vhost: &[u8]) -> Refusal {
     let kind = match error {
         BindError::Pattern(_) | BindError::MatchKind | BindError::Weight => RefusalKind::PreconditionFailed,
+        BindError::NoWeight => return Refusal::new(RefusalKind::PreconditionFailed, format!("{error}")),
         BindError::TooMany => RefusalKind::LimitReached,
     };
     Refusal::new(kind, format!("cannot bind to {}: {error}", refusals::exchange_text(exchange, vhost)))

@@ -9,7 +9,7 @@ use braid_types::{BindTarget, ConnectionId, CorruptBytes, Filter, GroupId, Heade
 use bytes::{BufMut, Bytes, BytesMut};
 
 use crate::{
-    Command, Quota, QuotaOf, Rights,
+    Command, Parameter, Quota, QuotaOf, Rights,
     codec::{
         get_bool, get_bytes, get_connection, get_headers, get_list, get_string, get_u8, get_u32, get_u64, get_u128,
         put_bool, put_bytes, put_connection, put_count, put_headers,
@@ -34,6 +34,7 @@ impl Wire for Command {
             }
             Self::SetQuota { of, quota } => put_quota(out, of, quota),
             Self::SetRights { user, vhost, rights } => put_rights(out, user, vhost, rights.as_deref()),
+            Self::SetParameter(parameter) => put_parameter(out, parameter),
             Self::DeleteUser { name } => put_named(out, 4, name),
             Self::NodeStarted { node, partitions } => put_of_node(out, 5, *node, *partitions),
             Self::DeclareExchange { vhost, name, kind, durable, auto_delete, internal, arguments } => {
@@ -54,8 +55,7 @@ impl Wire for Command {
                 put_connection(out, *exclusive);
                 put_bool(out, *auto_delete);
                 put_headers(out, arguments);
-                out.put_u64_le(*suffix);
-                out.put_u64_le(*node);
+                [suffix, node].into_iter().for_each(|number| out.put_u64_le(*number));
             }
             Self::DeleteGroup { group } => put_numbers(out, 9, &[group.0]),
             Self::Bind { vhost, target, exchange, key, arguments, connection }
@@ -144,11 +144,7 @@ impl Wire for Command {
                 let rights = if get_bool(input)? { Some(Box::new(Rights::get(input)?)) } else { None };
                 Self::SetRights { user, vhost, rights }
             }
-            27 => {
-                let name = get_bytes(input)?;
-                let of = if get_bool(input)? { QuotaOf::Vhost(name) } else { QuotaOf::User(name) };
-                Self::SetQuota { of, quota: Quota::get(input)? }
-            }
+            27 => get_set_quota(input)?,
             13 => Self::DropShared { group: GroupId(get_u64(input)?) },
             16 => Self::PartitionOut { node: get_u64(input)?, partition: PartitionId(get_u32(input)?) },
             29 => {
@@ -158,6 +154,7 @@ impl Wire for Command {
             }
             30 => Self::RaiseLevel { level: u32::try_from(get_u64(input)?).map_err(|_| CORRUPT)? },
             31 => Self::VacateNode { node: get_u64(input)? },
+            32 => Self::SetParameter(Box::new(Parameter::get(input)?)),
             _ => return Err(CORRUPT),
         })
     }
@@ -201,6 +198,11 @@ fn put_quota(out: &mut BytesMut, of: &QuotaOf, quota: &Quota) {
     quota.put(out);
 }
 
+fn put_parameter(out: &mut BytesMut, parameter: &Parameter) {
+    out.put_u8(32);
+    parameter.put(out);
+}
+
 fn put_tags(out: &mut BytesMut, tags: &[String]) {
     put_count(out, tags.len());
     for tag in tags {
@@ -227,6 +229,12 @@ fn put_binding(out: &mut BytesMut, names: [&Bytes; 4], arguments: &Headers, conn
 fn get_binding(input: &mut Bytes) -> Result<([Bytes; 4], Headers, ConnectionId), CorruptBytes> {
     let names = [get_bytes(input)?, get_bytes(input)?, get_bytes(input)?, get_bytes(input)?];
     Ok((names, get_headers(input)?, ConnectionId(get_u64(input)?)))
+}
+
+fn get_set_quota(input: &mut Bytes) -> Result<Command, CorruptBytes> {
+    let name = get_bytes(input)?;
+    let of = if get_bool(input)? { QuotaOf::Vhost(name) } else { QuotaOf::User(name) };
+    Ok(Command::SetQuota { of, quota: Quota::get(input)? })
 }
 
 fn get_declare_exchange(input: &mut Bytes) -> Result<Command, CorruptBytes> {

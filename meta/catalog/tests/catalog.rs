@@ -15,6 +15,8 @@ mod lifecycle;
 mod nodes;
 #[path = "catalog/options.rs"]
 mod options;
+#[path = "catalog/policies.rs"]
+mod policies;
 #[path = "catalog/properties.rs"]
 mod properties;
 #[path = "catalog/refusals.rs"]

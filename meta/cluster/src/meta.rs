@@ -327,7 +327,7 @@ impl Meta {
             question::About::Renewal(renewal) => self.log.grant(from, &renewal),
             question::About::Returning(returning) => self.log.has_place(from.node, returning.last_index),
             question::About::Join(join) => self.let_in(join).await,
-            question::About::Replica(_) => {
+            question::About::Replica(_) | question::About::Inquiry(_) => {
                 declined(Reason::Unavailable, None, String::from("the catalog is no partition"))
             }
         }

@@ -27,7 +27,7 @@ mod unacked;
 
 use alloc::{boxed::Box, collections::BTreeMap, collections::VecDeque};
 
-use braid_types::{Delivery, Request, SubscriptionId, Ticket, Timestamp};
+use braid_types::{ChannelReport, Delivery, Request, SubscriptionId, Ticket, Timestamp};
 use bytes::Bytes;
 
 pub(crate) use self::consume::Consumer;
@@ -121,6 +121,18 @@ impl Channel {
         self.incarnation
     }
 
+    pub(crate) fn report(&self) -> ChannelReport {
+        ChannelReport {
+            number: self.number,
+            consumer_prefetch: self.consumer_prefetch,
+            channel_prefetch: self.channel_prefetch,
+            unacked: self.unacked.iter().count(),
+            unconfirmed: self.confirms.as_ref().map(|confirms| confirms.waiting()),
+            uncommitted: self.transaction.as_ref().map(|transaction| transaction.uncommitted()),
+            consumers: self.consumers.iter().map(|(subscription, consumer)| consumer.report(*subscription)).collect(),
+        }
+    }
+
     /// Frames wait for the name of a queue.
     pub(crate) const fn is_held(&self) -> bool {
         self.held.is_some()
@@ -164,6 +176,8 @@ impl Channel {
             basic::Qos::ID => self.set_prefetch(outlet, now, &call.read()?)?,
             basic::Consume::ID => self.consume(outlet, call.read()?)?,
             basic::Cancel::ID => self.cancel(outlet, &call.read()?)?,
+            // Some clients answer the cancel of the broker.
+            basic::CancelOk::ID => {}
             basic::RecoverAsync::ID => {
                 let basic::RecoverAsync { requeue } = call.read()?;
                 self.recover(outlet, now, requeue)?;
@@ -246,7 +260,7 @@ impl Call<'_> {
 /// Methods that a client may not send on an open channel.
 fn refuse_method(method: MethodId) -> Exception {
     match method {
-        channel::Open::ID => Exception::new(ReplyCode::CommandInvalid, "second 'channel.open' seen"),
+        channel::Open::ID => Exception::new(ReplyCode::ChannelError, "second 'channel.open' seen"),
         MethodId { class: 10 | 20 | 30 | 40 | 50 | 60 | 85 | 90, .. } => {
             Exception::new(ReplyCode::CommandInvalid, "unimplemented method")
         }

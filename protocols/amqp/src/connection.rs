@@ -25,7 +25,9 @@ mod timers;
 
 use alloc::{collections::BTreeMap, string::String};
 
-use braid_types::{Endpoint, Event, Request, Tally, Timestamp, Transmit, limits::HANDSHAKE_TIMEOUT_MS};
+use braid_types::{
+    Act, Activity, Endpoint, EndpointReport, Event, Request, Tally, Timestamp, Transmit, limits::HANDSHAKE_TIMEOUT_MS,
+};
 use bytes::BytesMut;
 
 pub(crate) use self::{
@@ -72,6 +74,8 @@ pub struct Connection {
     decoder: Decoder,
     channels: BTreeMap<u16, Channel>,
     last_incarnation: u16,
+    /// Channels that were counted as opened and not yet as closed.
+    counted_channels: usize,
     channel_max: u16,
     held: HeldFrames,
     mechanism: &'static str,
@@ -99,6 +103,7 @@ impl Connection {
             decoder: Decoder::new(HANDSHAKE_FRAME_BYTES_MAX),
             channels: BTreeMap::new(),
             last_incarnation: 0,
+            counted_channels: 0,
             held: HeldFrames::default(),
             mechanism: "",
             ends_awaited: 0,
@@ -170,6 +175,22 @@ impl Endpoint for Connection {
 
     fn tally(&self) -> Tally {
         self.outlet.tally
+    }
+
+    fn take_activity(&mut self) -> Option<Activity> {
+        let closed = core::mem::replace(&mut self.counted_channels, self.channels.len()) - self.channels.len();
+        self.outlet.activity.count(Act::ChannelClosed, u32::try_from(closed).unwrap_or(u32::MAX));
+        Some(core::mem::take(&mut self.outlet.activity))
+    }
+
+    fn report(&self) -> EndpointReport {
+        EndpointReport {
+            mechanism: self.mechanism,
+            heartbeat_s: self.heartbeat_ms / 1_000,
+            frame_bytes_max: self.outlet.frame_bytes_max,
+            channels_max: self.channel_max,
+            channels: self.channels.values().map(Channel::report).collect(),
+        }
     }
 
     fn unfinished_bytes(&self) -> usize {

@@ -1,6 +1,6 @@
 //! Writes messages to a client: `basic.deliver`, `basic.get-ok` and `basic.return` with header and body frames.
 //!
-//! Invariants: what came from an AMQP publisher goes out byte for byte (a delivery count above zero adds its header);
+//! Invariants: what came from an AMQP publisher goes out byte for byte (a quorum queue adds its counts of tries);
 //! bodies are split to the negotiated frame size and, when large, passed on without a copy.
 
 use braid_types::{Address, Delivery, Message, Protocol, Timestamp, Transmit};
@@ -60,18 +60,25 @@ impl<'a> Outgoing<'a> {
         scratch: &'a mut BytesMut,
     ) -> Result<Self, ConversionError> {
         let message = delivery.message.as_ref();
-        if message.origin == Protocol::Amqp && delivery.delivery_count == 0 {
+        if message.origin == Protocol::Amqp && delivery.acquired_count == 0 {
             return Ok(Self { redelivered: delivery.redelivered, ..Self::of_message(message) });
         }
         scratch.clear();
         let (exchange, key): (&[u8], _) = if message.origin == Protocol::Amqp {
-            properties::with_delivery_count(&message.header, delivery.delivery_count, scratch)
-                .map_err(|_| ConversionError)?;
+            scratch.extend_from_slice(&message.header);
             (&message.exchange, message.key.clone())
         } else {
             write_foreign_header(delivery, now, scratch)?;
             (&message.exchange, foreign_key(message)?)
         };
+        for (name, count) in
+            [(&b"x-acquired-count"[..], delivery.acquired_count), (b"x-delivery-count", delivery.delivery_count)]
+        {
+            if count > 0 {
+                let without = scratch.split();
+                properties::with_number(&without, name, count.into(), scratch).map_err(|_| ConversionError)?;
+            }
+        }
         if key.len() > SHORT_STRING_BYTES_MAX {
             return Err(ConversionError);
         }
@@ -141,10 +148,6 @@ fn write_foreign_header(delivery: &Delivery, now: Timestamp, out: &mut BytesMut)
     match delivery.properties.as_deref() {
         Some(properties) => properties::encode(properties, now, out)?,
         None => out.put_u16(0),
-    }
-    if delivery.delivery_count > 0 {
-        let bare = out.split();
-        properties::with_delivery_count(&bare, delivery.delivery_count, out).map_err(|_| ConversionError)?;
     }
     Ok(())
 }

@@ -28,8 +28,9 @@ pub(crate) fn take(table: &[u8], block: &Bytes) -> Result<(Option<Box<Copies>>, 
         let values = decode(field, block)?.into_iter().next().map(|(_, value)| value);
         let Some(HeaderValue::List(values)) = values else { return Err(unacceptable(name)) };
         for value in values {
-            let HeaderValue::Text(key) = value else { return Err(unacceptable(name)) };
-            keys.push(key);
+            if let HeaderValue::Text(key) = value {
+                keys.push(key);
+            }
         }
     }
     let keys = (!keys.is_empty()).then(|| Box::new(Copies(keys)));

@@ -13,7 +13,13 @@ mod encode;
 mod neutral;
 mod view;
 
-pub use encode::{REPLY_TOPIC_PREFIX, encode, with_delivery_count, with_delivery_mode};
+pub use encode::{REPLY_TOPIC_PREFIX, encode, with_delivery_mode, with_number};
 pub(crate) use encode::{answer, with_correlation_header, with_reply_to, without_header};
 pub use neutral::neutral;
 pub use view::{DELIVERY_MODE, HEADERS, View};
+
+/// Whether a header block names a priority.
+#[must_use]
+pub fn has_priority(block: &[u8]) -> bool {
+    block.first_chunk().is_some_and(|flags| u16::from_be_bytes(*flags) & view::PRIORITY != 0)
+}

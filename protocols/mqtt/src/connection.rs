@@ -270,6 +270,8 @@ impl Endpoint for Connection {
             Event::Completed { ticket, result } => self.completed(ticket, result),
             Event::Deliver(delivery) => self.deliver(now, delivery),
             Event::Cancelled { subscription } => self.cancelled(subscription),
+            // The protocol has no word for it: the member goes on when it has settled what it held.
+            Event::Overdue { .. } => {}
             Event::Close { reason, text } => self.close_for(reason, &text),
             Event::ConnectionLost => self.close(),
             // Publishes are not mandatory, nothing is taken by get, and MQTT has no word for blocked.

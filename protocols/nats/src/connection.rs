@@ -257,6 +257,8 @@ impl Endpoint for Connection {
             Event::Completed { ticket, result } => self.completed(now, ticket, result),
             Event::Authenticated { ticket, result } => self.authenticated(now, ticket, result),
             Event::Cancelled { subscription } => self.cancelled(subscription),
+            // The protocol has no word for it: the member goes on when it has settled what it held.
+            Event::Overdue { .. } => {}
             Event::Leaving => self.send_elsewhere(),
             Event::Close { reason, .. } => self.closed_by_broker(reason),
             Event::ConnectionLost => self.close(),

@@ -20,8 +20,35 @@ pub struct Answer {
 /// # Errors
 /// When there is no answer that is HTTP.
 pub async fn get(address: SocketAddr, path: &str) -> Result<Answer, Failure> {
+    exchange(address, &format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n")).await
+}
+
+/// Asks the management API as `guest`: `call` is a method and a path below `/api`, such as `PUT /vhosts/v`.
+///
+/// # Errors
+/// When the answer is not a good one.
+pub async fn api(address: SocketAddr, call: &str, body: &str) -> Result<serde_json::Value, Failure> {
+    api_as(address, "Z3Vlc3Q6Z3Vlc3Q=", call, body).await
+}
+
+/// The same with a `login`: `USER:PASSWORD` in base64.
+///
+/// # Errors
+/// When the answer is not a good one; the text has `status` and its code.
+pub async fn api_as(address: SocketAddr, login: &str, call: &str, body: &str) -> Result<serde_json::Value, Failure> {
+    let (line, length) = (call.replacen(' ', " /api", 1), body.len());
+    let head =
+        format!("Host: {address}\r\nAuthorization: Basic {login}\r\nContent-Length: {length}\r\nConnection: close");
+    let Answer { status, body, .. } = exchange(address, &format!("{line} HTTP/1.1\r\n{head}\r\n\r\n{body}")).await?;
+    match status {
+        200 => Ok(serde_json::from_str(&body)?),
+        201 | 204 => Ok(serde_json::Value::Null),
+        _ => Err(Failure::new(format!("{call}: status {status}: {body}"))),
+    }
+}
+
+async fn exchange(address: SocketAddr, request: &str) -> Result<Answer, Failure> {
     let mut connection = Raw::connect(address).await?;
-    let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     connection.send(request.as_bytes()).await?;
     let text = String::from_utf8(connection.read_to_close().await?)?;
     let (head, body) = text.split_once("\r\n\r\n").ok_or_else(|| Failure::new(format!("no HTTP: {text}")))?;

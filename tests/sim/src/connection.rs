@@ -58,7 +58,7 @@ impl<E: Endpoint> Served<E> {
             let reads = self.connected.service.wants_input();
             tokio::select! {
                 biased;
-                () = mailbox.close_requested() => {
+                () = mailbox.called() => {
                     let now = self.now();
                     mailbox.take_close().into_iter().for_each(|close| self.endpoint.handle(now, close));
                 }

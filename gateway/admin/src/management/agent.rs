@@ -64,6 +64,7 @@ impl Agent {
     fn new(node: Arc<Node>, caller: &Caller) -> Self {
         let connection = node.allocate_connection();
         let Connected { service, mailbox } = node.connect(connection, Protocol::Amqp, caller.stranger.clone());
+        mailbox.end_reports();
         let memory = node.broker().memory.watch();
         let until = Instant::now() + Duration::from_millis(AGENT_MS);
         Self { node, service, mailbox, memory, last_ticket: 0, until }

@@ -8,7 +8,7 @@ use axum::{
     http::{StatusCode, header::LOCATION},
     response::IntoResponse,
 };
-use braid_catalog::Target;
+use braid_catalog::{GroupKind, Target};
 use braid_service::show;
 use braid_types::{Bind, BindTarget, Request, Ticket};
 use bytes::Bytes;
@@ -25,7 +25,7 @@ use super::{
     view::Management,
 };
 use crate::{
-    definitions::{from_json, to_json},
+    json::{from_json, to_json},
     query::escaped,
 };
 
@@ -122,6 +122,22 @@ pub(super) async fn bind_exchange(
     management.bind(&caller, (vhost, source, name), target, wanted).await
 }
 
+pub(super) async fn one_to_queue(
+    State(management): State<Management>,
+    Extension(caller): Extension<Caller>,
+    Path((vhost, source, name, key)): Path<(String, String, String, String)>,
+) -> Answer {
+    Ok(Json(management.binding(&caller, &(vhost, source, name), "queue", &key)?).into_response())
+}
+
+pub(super) async fn one_to_exchange(
+    State(management): State<Management>,
+    Extension(caller): Extension<Caller>,
+    Path((vhost, source, name, key)): Path<(String, String, String, String)>,
+) -> Answer {
+    Ok(Json(management.binding(&caller, &(vhost, source, name), "exchange", &key)?).into_response())
+}
+
 pub(super) async fn unbind_queue(
     State(management): State<Management>,
     Extension(caller): Extension<Caller>,
@@ -163,7 +179,7 @@ impl Management {
     fn bindings(&self, vhost: &str) -> Vec<Value> {
         let catalog = self.node.catalog();
         // Each queue is bound to the default exchange by its name.
-        let queues = catalog.groups(vhost.as_bytes()).filter(|row| !row.is_shared());
+        let queues = catalog.groups(vhost.as_bytes()).filter(|row| row.kind == GroupKind::Declared);
         let by_name = queues.map(|row| {
             let name = show(&row.name);
             describe(vhost, ["", &name, &name], "queue", &Map::new())
@@ -195,10 +211,18 @@ impl Management {
         Ok((StatusCode::CREATED, [(LOCATION, location)]).into_response())
     }
 
-    async fn unbind(&self, caller: &Caller, ends: &Ends, kind: &str, wanted: &str) -> Answer {
+    fn binding(&self, caller: &Caller, ends: &Ends, kind: &str, wanted: &str) -> Result<Value, Trouble> {
         self.check_vhost(caller, &ends.0)?;
-        let is_it = |one: &Value| is_between(one, ends, kind) && one["properties_key"] == wanted;
-        let found = self.bindings(&ends.0).into_iter().find(is_it).ok_or_else(Trouble::not_found)?;
+        // Some tools escape the key once more for the path, some do not.
+        let is_named = |one: &Value| one["properties_key"] == wanted || one["properties_key"] == escaped(wanted);
+        self.bindings(&ends.0)
+            .into_iter()
+            .find(|one| is_between(one, ends, kind) && is_named(one))
+            .ok_or_else(Trouble::not_found)
+    }
+
+    async fn unbind(&self, caller: &Caller, ends: &Ends, kind: &str, wanted: &str) -> Answer {
+        let found = self.binding(caller, ends, kind, wanted)?;
         let (vhost, source, name) = ends.clone();
         let name = Bytes::from(name);
         let target = if kind == "queue" { BindTarget::Group(name) } else { BindTarget::Exchange(name) };

@@ -38,9 +38,10 @@ pub(super) fn maybe_truth<'de, D: Deserializer<'de>>(input: D) -> Result<Option<
 }
 
 /// `7` or `"7"`.
-pub(super) fn count<'de, D: Deserializer<'de>>(input: D) -> Result<usize, D::Error> {
+pub(super) fn number<'de, D: Deserializer<'de>, N: DeserializeOwned>(input: D) -> Result<N, D::Error> {
     match Value::deserialize(input)? {
-        Value::String(text) => text.parse().map_err(D::Error::custom),
-        number => usize::deserialize(number).map_err(D::Error::custom),
+        Value::String(text) => serde_json::from_str(&text),
+        number => N::deserialize(number),
     }
+    .map_err(D::Error::custom)
 }

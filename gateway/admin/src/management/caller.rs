@@ -7,9 +7,11 @@ use axum::{
     response::Response,
 };
 use base64::{Engine, engine::general_purpose::STANDARD};
+use braid_catalog::Command;
 use braid_service::Stranger;
 
 use super::{trouble::Trouble, view::Management};
+use crate::definitions::named;
 
 /// The tags that let somebody in. The first two see everything; others what is in vhosts where they have rights.
 const TAGS: [&str; 4] = ["administrator", "monitoring", "policymaker", "management"];
@@ -38,12 +40,26 @@ impl Caller {
 
     /// Whether it is shown what is in a vhost.
     pub(super) fn sees(&self, management: &Management, vhost: &[u8]) -> bool {
-        let sees_all = self.tags.iter().any(|tag| TAGS[..2].contains(&tag.as_str()));
-        let has_rights = || {
-            let catalog = management.node.catalog();
-            catalog.user(self.name.as_bytes()).is_some_and(|user| user.rights.contains_key(vhost))
-        };
-        sees_all || has_rights()
+        self.check_monitors().is_ok() || self.has_rights(management, vhost)
+    }
+
+    /// Whether it is a policymaker of a vhost.
+    pub(super) fn makes_policies(&self, management: &Management, vhost: &[u8]) -> bool {
+        self.tags.iter().any(|tag| tag == "policymaker") && self.has_rights(management, vhost)
+    }
+
+    fn has_rights(&self, management: &Management, vhost: &[u8]) -> bool {
+        management.node.catalog().user(self.name.as_bytes()).is_some_and(|user| user.rights.contains_key(vhost))
+    }
+}
+
+impl Management {
+    /// Has the catalog take a command that the caller may give, and logs who gave it.
+    pub(super) async fn change(&self, caller: &Caller, command: Command) -> Result<(), Trouble> {
+        let what = named(&command);
+        self.node.define(command).await?;
+        tracing::info!(user = ?caller.name, ?what, "changed by the management API");
+        Ok(())
     }
 }
 

@@ -1,141 +1,169 @@
-//! `/api/connections` and `/api/consumers`. Connections are those of the node that is asked.
+//! `/api/connections`, `/api/channels` and `/api/consumers`, of all nodes.
+
+use std::collections::BTreeMap;
 
 use axum::{
-    Extension, Json,
+    Extension, Router,
     extract::{Path, Query, State},
-    http::{HeaderMap, StatusCode},
-    response::IntoResponse,
+    http::HeaderMap,
+    routing::get,
 };
 use braid_broker::{GroupListing, MemberListing};
-use braid_service::{Client, show};
-use braid_types::Protocol;
-use serde_json::{Value, json};
+use braid_types::{ConsumerReport, Refusal, RefusalKind, SubscriptionId};
+use serde_json::Value;
 
 use super::{
     caller::Caller,
+    client_document::ClientDocument,
+    inquiry::Inquiry,
     listing::Wish,
-    overview::node_name,
-    trouble::{Answer, Trouble},
+    scope::Scope,
+    trouble::{Answer, Trouble, done},
     view::Management,
 };
-use crate::{definitions::to_json, inspect::Inspect};
 
-pub(super) async fn connections(
+pub(super) fn routes() -> Router<Management> {
+    Router::new()
+        .route("/connections", get(connections))
+        .route("/connections/{name}", get(connections).delete(close))
+        .route("/connections/username/{user}", get(connections).delete(close))
+        .route("/vhosts/{vhost}/connections", get(connections))
+        .route("/channels", get(channels))
+        .route("/channels/{name}", get(channel))
+        .route("/connections/{name}/channels", get(channels))
+        .route("/vhosts/{vhost}/channels", get(channels))
+        .route("/consumers", get(consumers))
+        .route("/consumers/{vhost}", get(consumers))
+}
+
+async fn connections(
     State(management): State<Management>,
     Extension(caller): Extension<Caller>,
+    Path(scope): Path<Scope>,
     Query(wish): Query<Wish>,
 ) -> Answer {
-    wish.list(management.connections(&caller))
+    let all = management.clients(&caller, &scope).await?.into_iter().map(|client| client.connection);
+    if scope.name.is_some() { scope.show(all) } else { wish.list(all.collect()) }
 }
 
-pub(super) async fn connections_of(
+/// Ends connections, with the reason that the header `X-Reason` gives.
+async fn close(
     State(management): State<Management>,
     Extension(caller): Extension<Caller>,
-    Path(vhost): Path<String>,
-    Query(wish): Query<Wish>,
-) -> Answer {
-    management.check_vhost(&caller, &vhost)?;
-    wish.list(management.connections(&caller).into_iter().filter(|one| one["vhost"] == vhost).collect())
-}
-
-pub(super) async fn connection(
-    State(management): State<Management>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Answer {
-    let found = management.connections(&caller).into_iter().find(|one| one["name"] == name);
-    found.map(|one| Json(one).into_response()).ok_or_else(Trouble::not_found)
-}
-
-/// Ends a connection, with the reason that the header `X-Reason` gives.
-pub(super) async fn close(
-    State(management): State<Management>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
+    Path(scope): Path<Scope>,
     head: HeaderMap,
 ) -> Answer {
-    let found = management.connections(&caller).into_iter().find(|one| one["name"] == name);
-    let found = found.ok_or_else(Trouble::not_found)?;
-    if found["user"] != caller.name {
+    let found = management.clients(&caller, &scope).await?;
+    if found.iter().any(|client| client.connection["user"] != caller.name) {
         caller.check_administers()?;
     }
     let reason = head.get("X-Reason").and_then(|reason| reason.to_str().ok()).unwrap_or("Closed via management plugin");
-    let node = management.node.broker().node();
-    let is_it = |client: &Client| name_of(client, node) == name;
-    if management.node.close_client(is_it, reason) {
-        Ok(StatusCode::NO_CONTENT.into_response())
-    } else {
-        Err(Trouble::not_found())
+    let inquiry =
+        Inquiry::Close { clients: found.iter().map(|client| client.number).collect(), reason: reason.to_owned() };
+    if management.ask_all::<u64>(&inquiry).await.is_empty() && scope.name.is_some() {
+        return Err(
+            Refusal::new(RefusalKind::Unavailable, "the connection has ended, or its node does not answer").into()
+        );
     }
+    Ok(done(false))
 }
 
-pub(super) async fn consumers(
+async fn channels(
     State(management): State<Management>,
     Extension(caller): Extension<Caller>,
+    Path(scope): Path<Scope>,
     Query(wish): Query<Wish>,
 ) -> Answer {
-    wish.list(management.all_consumers(&caller, None).await)
+    wish.list(management.clients(&caller, &scope).await?.into_iter().flat_map(|client| client.channels).collect())
 }
 
-pub(super) async fn consumers_of(
+async fn channel(
     State(management): State<Management>,
     Extension(caller): Extension<Caller>,
-    Path(vhost): Path<String>,
+    Path(mut scope): Path<Scope>,
     Query(wish): Query<Wish>,
 ) -> Answer {
-    management.check_vhost(&caller, &vhost)?;
-    wish.list(management.all_consumers(&caller, Some(vhost)).await)
+    let name = scope.name.take().unwrap_or_default();
+    for client in management.clients(&caller, &scope).await? {
+        if let Some(mut channel) = client.channels.into_iter().find(|channel| channel["name"] == name) {
+            channel["consumer_details"] =
+                client.consumers.into_iter().filter(|one| one["channel_details"]["name"] == name).collect();
+            return Ok(wish.show(channel));
+        }
+    }
+    Err(Trouble::not_found())
 }
 
-/// A member of a group, as a consumer of a queue.
-pub(super) fn consumer(queue: &GroupListing, member: &MemberListing) -> Value {
-    let connection = format!("{} -> {}", member.peer, node_name(member.node));
-    let (host, port) = member.peer.rsplit_once(':').unwrap_or((&member.peer, "0"));
-    json!({
-        "consumer_tag": member.label, "queue": { "name": queue.name, "vhost": queue.vhost }, "exclusive": false,
-        "ack_required": true, "active": member.skipped.is_none(), "activity_status": "up", "arguments": {},
-        "prefetch_count": member.credit_messages.map_or(0, |credit| credit + member.unacked),
-        "consumer_timeout": 0,
-        "channel_details": {
-            "connection_name": connection, "node": node_name(member.node), "name": connection, "number": 1, "user": "",
-            "peer_host": host.trim_matches(['[', ']']), "peer_port": port.parse::<u16>().unwrap_or(0),
-        },
-    })
-}
-
-fn name_of(client: &Client, node: u64) -> String {
-    format!("{} -> {}", client.peer, node_name(node))
+async fn consumers(
+    State(management): State<Management>,
+    Extension(caller): Extension<Caller>,
+    Path(scope): Path<Scope>,
+    Query(wish): Query<Wish>,
+) -> Answer {
+    scope.vhosts(&management, &caller)?;
+    let (_, queues): (Vec<_>, Vec<_>) = management.listings(&caller, scope.vhost.as_deref()).await.into_iter().unzip();
+    wish.list(management.consumers_of(&queues).await)
 }
 
 impl Management {
-    /// Those of this node that have logged in: all, or the caller's own.
-    pub(super) fn connections(&self, caller: &Caller) -> Vec<Value> {
-        let node = self.node.broker().node();
-        let sees_all = caller.tags.iter().any(|tag| tag == "administrator" || tag == "monitoring");
-        let seen =
-            self.node.clients().into_iter().filter(|client| sees_all || client.is.user == caller.name.as_bytes());
-        let describe = |client: Client| {
-            let (host, port) = client.peer.rsplit_once(':').unwrap_or((&client.peer, "0"));
-            json!({
-                "name": name_of(&client, node), "node": node_name(node), "user": show(&client.is.user),
-                "vhost": show(&client.is.vhost), "client_properties": to_json(&client.is.about), "peer_host": host.trim_matches(['[', ']']),
-                "peer_port": port.parse::<u16>().unwrap_or(0), "type": "network", "state": "running",
-                // Tools want these, which are not known here.
-                "connected_at": 0, "host": "", "port": 0, "channels": 0, "channel_max": 0, "frame_max": 0, "timeout": 0,
-                "ssl": false, "auth_mechanism": "", "recv_oct": 0, "send_oct": 0, "recv_cnt": 0, "send_cnt": 0, "send_pend": 0,
-                "protocol": match client.protocol {
-                    Protocol::Amqp => "AMQP 0-9-1",
-                    Protocol::Mqtt => "MQTT",
-                    Protocol::Nats => "NATS",
-                },
-            })
-        };
-        seen.map(describe).collect()
+    /// The clients that a path means, by their numbers: of all users, or the caller's own.
+    pub(super) async fn clients(&self, caller: &Caller, scope: &Scope) -> Result<Vec<ClientDocument>, Trouble> {
+        scope.vhosts(self, caller)?;
+        let mut all: Vec<ClientDocument> = self.ask_all(&Inquiry::Clients(None)).await;
+        let sees_all = caller.check_monitors().is_ok();
+        all.retain(|client| scope.has(&client.connection) && (sees_all || client.connection["user"] == caller.name));
+        all.sort_unstable_by_key(|client| client.number);
+        if all.is_empty() && scope.name.is_some() { Err(Trouble::not_found()) } else { Ok(all) }
     }
 
-    pub(super) async fn all_consumers(&self, caller: &Caller, vhost: Option<String>) -> Vec<Value> {
-        let groups = self.inspection.list_groups(vhost).await;
-        let seen = groups.iter().filter(|group| caller.sees(self, group.vhost.as_bytes()));
-        seen.flat_map(|group| group.members.iter().map(|member| consumer(group, member))).collect()
+    /// The members of these groups, as their connections describe them.
+    pub(super) async fn consumers_of(&self, queues: &[GroupListing]) -> Vec<Value> {
+        let mut members: BTreeMap<u64, BTreeMap<&str, Vec<&MemberListing>>> = BTreeMap::new();
+        for queue in queues {
+            for member in &queue.members {
+                members.entry(member.connection).or_default().entry(&queue.name).or_default().push(member);
+            }
+        }
+        if members.is_empty() {
+            return Vec::new();
+        }
+        let mut found = Vec::new();
+        for client in self.ask_all::<ClientDocument>(&Inquiry::Clients(Some(members.keys().copied().collect()))).await {
+            for (queue, members) in members.remove(&client.number).unwrap_or_default() {
+                // A connection has its consumers of a queue in the order in which the group has them.
+                let mut of_amqp = client.consumers.iter().filter(|one| one["queue"]["name"] == queue).cloned();
+                for member in members.into_iter().filter(|member| !member.has_ended()) {
+                    let consumer = if client.speaks_amqp {
+                        of_amqp.next()
+                    } else {
+                        Some(client.consumer(0, &report(queue, member)))
+                    };
+                    found.extend(consumer.map(|consumer| with_activity(consumer, member)));
+                }
+            }
+        }
+        found
     }
+}
+
+/// A member of MQTT or NATS, in the terms of AMQP.
+fn report(queue: &str, member: &MemberListing) -> ConsumerReport {
+    let window = member.credit_messages.map_or(0, |credit| credit + member.unacked);
+    ConsumerReport {
+        subscription: SubscriptionId(0),
+        tag: member.label.clone().into(),
+        group: queue.to_owned().into(),
+        no_ack: false,
+        exclusive: false,
+        prefetch: u16::try_from(window).unwrap_or(u16::MAX),
+        arguments: Vec::new(),
+    }
+}
+
+fn with_activity(mut consumer: Value, member: &MemberListing) -> Value {
+    if member.stands_by() {
+        consumer["active"] = false.into();
+        consumer["activity_status"] = "waiting".into();
+    }
+    consumer
 }

@@ -17,10 +17,10 @@ use super::{
     body::{Body, maybe_truth, truth},
     caller::Caller,
     listing::Wish,
-    trouble::{Answer, Trouble},
+    trouble::{Answer, Trouble, done},
     view::Management,
 };
-use crate::definitions::{from_json, to_json};
+use crate::json::{from_json, to_json};
 
 /// An exchange as it is to be.
 #[derive(Debug, Deserialize)]
@@ -93,7 +93,7 @@ pub(super) async fn declare(
         }))
     };
     Agent::send_for(&management.node, &caller, vhost, declare).await?;
-    Ok(if is_new { StatusCode::CREATED } else { StatusCode::NO_CONTENT }.into_response())
+    Ok(done(is_new))
 }
 
 pub(super) async fn delete(
@@ -126,8 +126,9 @@ impl Management {
         let catalog = self.node.catalog();
         let describe = |row: &ExchangeRow| {
             json!({
-                "name": show(&row.name), "vhost": vhost, "type": row.kind.name(), "durable": row.durable,
+                "name": show(&row.name), "vhost": vhost, "type": row.type_name(), "durable": row.durable,
                 "auto_delete": row.auto_delete, "internal": row.internal, "arguments": to_json(&row.arguments),
+                "policy": catalog.policies_of_exchange(row).policy.as_deref().map(show),
             })
         };
         std::iter::once(default).chain(catalog.exchanges(vhost.as_bytes()).map(|row| describe(row))).collect()

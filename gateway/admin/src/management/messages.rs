@@ -15,14 +15,14 @@ use serde_json::{Map, Value, json};
 
 use super::{
     agent::Agent,
-    body::{Body, count},
+    body::{Body, number},
     caller::Caller,
     exchanges::DEFAULT,
     trouble::{Answer, Trouble},
     view::Management,
 };
 use crate::{
-    definitions::{from_json, to_json},
+    json::{from_json, to_json},
     limits::MESSAGES_AT_ONCE_MAX,
 };
 
@@ -60,7 +60,7 @@ struct Given {
 /// Which messages are to be taken, and what becomes of them.
 #[derive(Debug, Deserialize)]
 pub(super) struct Taking {
-    #[serde(deserialize_with = "count")]
+    #[serde(deserialize_with = "number")]
     count: usize,
     ackmode: String,
     #[serde(default)]
@@ -111,7 +111,9 @@ pub(super) async fn get(
     let outcome = match taking.ackmode.as_str() {
         "ack_requeue_false" => Outcome::Accepted,
         "reject_requeue_false" => Outcome::Rejected,
-        "ack_requeue_true" | "reject_requeue_true" => Outcome::Modified,
+        // Looking at a message is no failed try: a delivery limit would drop it.
+        "ack_requeue_true" => Outcome::Released,
+        "reject_requeue_true" => Outcome::Modified,
         other => return Err(Trouble::bad_request(format!("unknown ackmode {other}"))),
     };
     let now = management.node.broker().clock.now();

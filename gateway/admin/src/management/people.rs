@@ -1,11 +1,11 @@
-//! Users, their permissions, vhosts, and all definitions at once. They are an administrator's business.
+//! Users and their permissions. They are an administrator's business.
 
 use axum::{
     Extension, Json,
     extract::{Path, State},
-    http::StatusCode,
-    response::{IntoResponse, Response},
+    response::IntoResponse,
 };
+use base64::{Engine, engine::general_purpose::STANDARD};
 use braid_catalog::Rights;
 use braid_service::Secret;
 use braid_types::RefusalKind;
@@ -15,13 +15,15 @@ use serde_json::{Value, json};
 use super::{
     body::Body,
     caller::Caller,
-    trouble::{Answer, Trouble},
+    scope::Scope,
+    trouble::{Answer, Trouble, done},
     view::Management,
 };
 use crate::{
     definitions::Definitions,
     grant_documents::{RightsWish, TopicsDocument},
     rights::Grants,
+    vhost_document::Tags,
 };
 
 /// A user as it is to be.
@@ -30,8 +32,7 @@ pub(super) struct WantedUser {
     password: Option<String>,
     password_hash: Option<String>,
     hashing_algorithm: Option<String>,
-    /// One text with commas, or a list.
-    tags: Option<Value>,
+    tags: Option<Tags>,
 }
 
 /// Users by their names.
@@ -56,33 +57,8 @@ pub(super) struct TopicPermission {
     read: String,
 }
 
-fn done(is_new: bool) -> Response {
-    if is_new { StatusCode::CREATED } else { StatusCode::NO_CONTENT }.into_response()
-}
-
 pub(super) async fn whoami(Extension(caller): Extension<Caller>) -> Answer {
     Ok(Json(json!({ "name": caller.name, "tags": caller.tags, "is_internal_user": true })).into_response())
-}
-
-pub(super) async fn export(State(management): State<Management>, Extension(caller): Extension<Caller>) -> Answer {
-    caller.check_administers()?;
-    Ok(Json(management.grantor.definitions()).into_response())
-}
-
-/// What cannot be taken over is refused by name: the rest is there then.
-pub(super) async fn import(
-    State(management): State<Management>,
-    Extension(caller): Extension<Caller>,
-    Body(wanted): Body<Definitions>,
-) -> Answer {
-    caller.check_administers()?;
-    let mut left_out = management.grantor.define(wanted).await;
-    // They say which cluster of RabbitMQ it was.
-    left_out.retain(|what| !what.starts_with("global_parameters:"));
-    if left_out.is_empty() {
-        return Ok(done(false));
-    }
-    Err(Trouble::bad_request(format!("all was taken over but for: {}", left_out.join("; "))))
 }
 
 pub(super) async fn users(State(management): State<Management>, Extension(caller): Extension<Caller>) -> Answer {
@@ -107,15 +83,12 @@ pub(super) async fn put_user(
 ) -> Answer {
     caller.check_administers()?;
     let is_new = management.node.catalog().user(name.as_bytes()).is_none();
-    let tags = match wanted.tags {
-        Some(Value::String(tags)) => {
-            tags.split(',').map(|tag| tag.trim().to_owned()).filter(|tag| !tag.is_empty()).collect()
-        }
-        Some(Value::Array(tags)) => tags.iter().filter_map(|tag| tag.as_str().map(str::to_owned)).collect(),
-        _ => return Err(Trouble::bad_request("[{key_missing,tags}]")),
-    };
+    let tags = wanted.tags.ok_or_else(|| Trouble::bad_request("[{key_missing,tags}]"))?.into_list();
     let users = management.node.users();
     if let Some(hash) = wanted.password_hash.filter(|_| wanted.password.is_none()) {
+        if STANDARD.decode(&hash).is_err() && !hash.contains(['$', ':']) {
+            return Err(Trouble::bad_request("password_hash is not base64"));
+        }
         let algorithm = wanted.hashing_algorithm.unwrap_or_else(|| String::from("rabbit_password_hashing_sha256"));
         let user = json!({ "name": name, "password_hash": hash, "hashing_algorithm": algorithm, "tags": tags });
         let wanted = serde_json::from_value(json!({ "users": [user] }));
@@ -160,27 +133,23 @@ pub(super) async fn delete_users(
     Ok(done(false))
 }
 
-pub(super) async fn permissions(State(management): State<Management>, Extension(caller): Extension<Caller>) -> Answer {
-    caller.check_administers()?;
-    Ok(Json(management.defined("permissions", |_| true)).into_response())
-}
-
-pub(super) async fn permissions_of_user(
+pub(super) async fn permissions(
     State(management): State<Management>,
     Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
+    Path(scope): Path<Scope>,
 ) -> Answer {
     caller.check_administers()?;
-    Ok(Json(management.defined("permissions", |one| one["user"] == name)).into_response())
+    scope.show(management.defined("permissions", |_| true))
 }
 
-pub(super) async fn permissions_of_vhost(
+pub(super) async fn users_without_permissions(
     State(management): State<Management>,
     Extension(caller): Extension<Caller>,
-    Path(vhost): Path<String>,
 ) -> Answer {
     caller.check_administers()?;
-    Ok(Json(management.defined("permissions", |one| one["vhost"] == vhost)).into_response())
+    let permissions = management.defined("permissions", |_| true);
+    let has_none = |user: &Value| permissions.iter().all(|one| one["user"] != user["name"]);
+    Ok(Json(management.defined("users", has_none)).into_response())
 }
 
 pub(super) async fn permission(
@@ -219,9 +188,14 @@ pub(super) async fn forbid(
 pub(super) async fn topic_permissions(
     State(management): State<Management>,
     Extension(caller): Extension<Caller>,
+    Path(scope): Path<Scope>,
 ) -> Answer {
     caller.check_administers()?;
-    Ok(Json(management.defined("topic_permissions", |_| true)).into_response())
+    let given = management.defined("topic_permissions", |one| scope.has(one));
+    if given.is_empty() && scope.user.is_some() && scope.vhost.is_some() {
+        return Err(Trouble::not_found());
+    }
+    Ok(Json(given).into_response())
 }
 
 pub(super) async fn permit_topics(
@@ -236,62 +210,29 @@ pub(super) async fn permit_topics(
     Ok(done(true))
 }
 
+/// Those of the exchange that the path names, or of all.
 pub(super) async fn forbid_topics(
     State(management): State<Management>,
     Extension(caller): Extension<Caller>,
-    Path((vhost, name)): Path<(String, String)>,
+    Path(mut scope): Path<Scope>,
 ) -> Answer {
     caller.check_administers()?;
-    let given = management.defined("topic_permissions", |one| one["user"] == name && one["vhost"] == vhost);
+    let exchange = scope.name.take();
+    let is_meant = |one: &Value| scope.has(one) && exchange.as_ref().is_none_or(|name| one["exchange"] == *name);
+    let given = management.defined("topic_permissions", is_meant);
+    if given.is_empty() {
+        return Err(Trouble::not_found());
+    }
     let exchanges = given.iter().filter_map(|one| Some((one["exchange"].as_str()?.to_owned(), None)));
     let wish = RightsWish { topics: exchanges.collect(), ..RightsWish::default() };
-    management.grantor.change(name, vhost, wish).await?;
-    Ok(done(false))
-}
-
-pub(super) async fn vhosts(State(management): State<Management>, Extension(caller): Extension<Caller>) -> Answer {
-    let seen = |vhost: &Value| vhost["name"].as_str().is_some_and(|name| caller.sees(&management, name.as_bytes()));
-    Ok(Json(management.defined("vhosts", seen)).into_response())
-}
-
-pub(super) async fn vhost(
-    State(management): State<Management>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Answer {
-    management.check_vhost(&caller, &name)?;
-    management.one_defined("vhosts", |vhost| vhost["name"] == name)
-}
-
-pub(super) async fn put_vhost(
-    State(management): State<Management>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Answer {
-    caller.check_administers()?;
-    let is_new = !management.node.catalog().has_vhost(name.as_bytes());
-    management.node.add_vhost(name.clone()).await?;
-    if is_new {
-        // Who makes one may use it.
-        management.node.users().set_rights(caller.name, name, Some(Rights::all())).await?;
-    }
-    Ok(done(is_new))
-}
-
-pub(super) async fn delete_vhost(
-    State(management): State<Management>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Answer {
-    caller.check_administers()?;
-    management.node.remove_vhost(name).await?;
+    management.grantor.change(scope.user.unwrap_or_default(), scope.vhost.unwrap_or_default(), wish).await?;
     Ok(done(false))
 }
 
 impl Management {
     /// A part of the definitions, which have RabbitMQ's fields.
     fn defined(&self, part: &str, is_wanted: impl Fn(&Value) -> bool) -> Vec<Value> {
-        let definitions = serde_json::to_value(self.grantor.definitions()).unwrap_or_default();
+        let definitions = json!(Definitions::of_users(&self.node.catalog()));
         let all = definitions[part].as_array().cloned().unwrap_or_default();
         all.into_iter().filter(is_wanted).collect()
     }

@@ -1,5 +1,7 @@
 //! `/api/queues`.
 
+use std::sync::Arc;
+
 use axum::{
     Extension,
     extract::{Path, Query, State},
@@ -7,7 +9,7 @@ use axum::{
     response::IntoResponse,
 };
 use braid_broker::GroupListing;
-use braid_catalog::{GroupRow, StorageClass};
+use braid_catalog::{Catalog, GroupRow, NodeState, QueueType};
 use braid_service::show;
 use braid_types::{DeclareGroup, Request};
 use serde::Deserialize;
@@ -17,13 +19,16 @@ use super::{
     agent::Agent,
     body::{Body, maybe_truth, truth},
     caller::Caller,
-    clients::consumer,
+    figures::{add_lengths, message_stats},
     listing::Wish,
-    overview::node_name,
-    trouble::{Answer, Trouble},
+    trouble::{Answer, Trouble, done},
     view::Management,
 };
-use crate::definitions::{from_json, to_json};
+use crate::{
+    definitions::arguments_of,
+    json::{from_json, to_json},
+    vitals::node_name,
+};
 
 /// A queue as it is to be.
 #[derive(Debug, Default, Deserialize)]
@@ -51,7 +56,7 @@ pub(super) async fn of_vhost(
     Query(wish): Query<Wish>,
 ) -> Answer {
     management.check_vhost(&caller, &vhost)?;
-    wish.list(management.queues(&caller, Some(vhost)).await)
+    wish.list(management.queues(&caller, Some(&vhost)).await)
 }
 
 pub(super) async fn one(
@@ -62,11 +67,11 @@ pub(super) async fn one(
 ) -> Answer {
     management.check_vhost(&caller, &vhost)?;
     let row = management.node.catalog().group(vhost.as_bytes(), name.as_bytes()).cloned();
-    let row = row.filter(|row| !row.is_shared()).ok_or_else(Trouble::not_found)?;
+    let row = row.ok_or_else(Trouble::not_found)?;
     let found = management.inspection.of_rows(std::slice::from_ref(&row)).await.pop();
     let listing = found.ok_or_else(Trouble::not_found)?;
-    let consumers: Vec<Value> = listing.members.iter().map(|member| consumer(&listing, member)).collect();
-    let mut document = describe(&row, &listing);
+    let consumers = management.consumers_of(std::slice::from_ref(&listing)).await;
+    let mut document = describe(&management.node.catalog(), &row, &listing);
     document["consumer_details"] = consumers.into();
     Ok(wish.show(document))
 }
@@ -93,7 +98,7 @@ pub(super) async fn declare(
         }))
     };
     Agent::send_for(&management.node, &caller, vhost, declare).await?;
-    Ok(if is_new { StatusCode::CREATED } else { StatusCode::NO_CONTENT }.into_response())
+    Ok(done(is_new))
 }
 
 pub(super) async fn delete(
@@ -140,27 +145,42 @@ impl Management {
         if is_there { Ok(()) } else { Err(Trouble::not_found()) }
     }
 
-    /// The queues that somebody declared; not what subscriptions made.
-    async fn queues(&self, caller: &Caller, vhost: Option<String>) -> Vec<Value> {
+    async fn queues(&self, caller: &Caller, vhost: Option<&str>) -> Vec<Value> {
+        let listings = self.listings(caller, vhost).await;
+        listings.iter().map(|(row, listing)| describe(&self.node.catalog(), row, listing)).collect()
+    }
+
+    /// The queues that the caller sees, by vhost and name; not what subscriptions made.
+    pub(super) async fn listings(&self, caller: &Caller, vhost: Option<&str>) -> Vec<(Arc<GroupRow>, GroupListing)> {
         let rows: Vec<_> = {
             let catalog = self.node.catalog();
-            let is_wanted = |row: &GroupRow| vhost.as_ref().is_none_or(|vhost| row.vhost == vhost.as_bytes());
-            catalog.all_groups().filter(|row| !row.is_shared() && is_wanted(row)).cloned().collect()
+            let vhosts = catalog.vhosts().filter(|known| vhost.is_none_or(|vhost| *known == vhost));
+            vhosts.flat_map(|vhost| catalog.groups(vhost)).filter(|row| !row.is_shared()).cloned().collect()
         };
         let rows: Vec<_> = rows.into_iter().filter(|row| caller.sees(self, &row.vhost)).collect();
         let listings = self.inspection.of_rows(&rows).await;
-        rows.iter().zip(listings).map(|(row, listing)| describe(row, &listing)).collect()
+        rows.into_iter().zip(listings).collect()
     }
 }
 
-fn describe(row: &GroupRow, listing: &GroupListing) -> Value {
-    let kind = if row.class == StorageClass::Quorum { "quorum" } else { "classic" };
-    let waiting = listing.ready + listing.delayed;
-    json!({
-        "name": show(&row.name), "vhost": show(&row.vhost), "type": kind, "durable": row.durable,
-        "auto_delete": row.auto_delete, "exclusive": row.exclusive.is_some(), "arguments": to_json(&row.arguments),
-        "node": node_name(listing.leader), "state": if listing.is_away { "down" } else { "running" },
-        "messages": waiting + listing.unacked, "messages_ready": waiting, "messages_unacknowledged": listing.unacked,
-        "consumers": listing.members.len(), "policy": null, "operator_policy": null, "effective_policy_definition": {},
-    })
+fn describe(catalog: &Catalog, row: &GroupRow, listing: &GroupListing) -> Value {
+    let applied = catalog.policies_of_group(row);
+    let mut document = json!({
+        "name": show(&row.name), "vhost": show(&row.vhost), "type": QueueType::of(row.class).name(),
+        "durable": row.durable, "auto_delete": row.auto_delete, "exclusive": row.exclusive.is_some(),
+        "arguments": arguments_of(row), "node": node_name(listing.leader),
+        "state": if listing.is_away { "down" } else { "running" }, "consumers": listing.figures.present_members,
+        "messages_delayed": listing.delayed, "message_bytes_ready": listing.figures.ready_bytes,
+        "message_stats": message_stats(listing.figures), "policy": applied.policy.as_deref().map(show),
+        "operator_policy": applied.operator_policy.as_deref().map(show),
+        "effective_policy_definition": to_json(&applied.definition),
+    });
+    add_lengths(&mut document, [listing]);
+    if let Some(replicas) = catalog.replicas(row.partition) {
+        let runs = |node: &u64| catalog.member(*node).is_some_and(|row| row.state == NodeState::Running);
+        document["leader"] = node_name(listing.leader).into();
+        document["members"] = replicas.voters.iter().copied().map(node_name).collect();
+        document["online"] = replicas.voters.iter().copied().filter(runs).map(node_name).collect();
+    }
+    document
 }

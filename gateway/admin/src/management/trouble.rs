@@ -23,6 +23,15 @@ impl Trouble {
         Self(StatusCode::BAD_REQUEST, "bad_request", reason.into())
     }
 
+    /// A refusal, where RabbitMQ answers a condition that does not hold with 412.
+    pub(super) fn of_precondition(refusal: Refusal) -> Self {
+        if refusal.kind == RefusalKind::PreconditionFailed {
+            Self(StatusCode::PRECONDITION_FAILED, "precondition_failed", refusal.text)
+        } else {
+            refusal.into()
+        }
+    }
+
     /// Nobody has shown to be somebody who may ask that.
     pub(super) fn not_authorized(reason: impl Into<String>) -> Self {
         Self(StatusCode::UNAUTHORIZED, "not_authorized", reason.into())
@@ -51,6 +60,11 @@ impl IntoResponse for Trouble {
         }
         response
     }
+}
+
+/// The answer to a change.
+pub(super) fn done(is_new: bool) -> Response {
+    if is_new { StatusCode::CREATED } else { StatusCode::NO_CONTENT }.into_response()
 }
 
 /// There is no such page here. Some are there in RabbitMQ.

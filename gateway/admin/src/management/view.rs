@@ -12,11 +12,13 @@ pub(super) struct Management {
     pub(super) node: Arc<Node>,
     pub(super) inspection: Arc<Inspection>,
     pub(super) grantor: Arc<Grantor>,
+    /// Held between looking at something and writing all of it anew.
+    pub(super) changing: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Management {
     pub(super) fn new(node: &Arc<Node>, inspection: &Arc<Inspection>) -> Self {
         let grantor = Arc::new(Grantor::new(Arc::clone(node)));
-        Self { node: Arc::clone(node), inspection: Arc::clone(inspection), grantor }
+        Self { node: Arc::clone(node), inspection: Arc::clone(inspection), grantor, changing: Arc::default() }
     }
 }

@@ -66,8 +66,15 @@ impl Scene {
     fn deliver(&mut self, id: u64) {
         let (attachment, delivery) = (ATTACHMENT, DeliveryId(id));
         let message = Arc::new(Message::empty(Protocol::Amqp));
-        let delivery =
-            GroupDelivery { attachment, delivery, settled: false, redelivered: false, delivery_count: 0, message };
+        let delivery = GroupDelivery {
+            attachment,
+            delivery,
+            settled: false,
+            redelivered: false,
+            delivery_count: 0,
+            acquired_count: 0,
+            message,
+        };
         self.members.deliver(delivery, &mut self.output);
     }
 
@@ -225,7 +232,8 @@ fn what_a_get_took_is_settled_like_any_other() {
     let member = MemberId { index: LogIndex(6), position: 0 };
     let message = braid_types::MessageId { index: LogIndex(1), position: 0 };
     let delivery = DeliveryId(0);
-    let taken = Taken { member, delivery, message, redelivered: true, delivery_count: 1, remaining: 0 };
+    let taken =
+        Taken { acquired_count: 0, member, delivery, message, redelivered: true, delivery_count: 1, remaining: 0 };
     let with_message = (taken, Arc::new(Message::empty(Protocol::Amqp)));
     scene.members.got(Ticket(4), 2, Ok(Some(with_message)), &mut scene.output);
     let events = scene.events();

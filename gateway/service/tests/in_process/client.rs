@@ -133,6 +133,7 @@ impl Client {
             retained: RetainedDelivery::Skip,
             on_loss: Outcome::Modified,
             label: Bytes::from_static(b"test"),
+            arguments: braid_types::Headers::new(),
         };
         self.completed(Request::Subscribe(Box::new(subscribe)), ticket).await;
     }

@@ -108,6 +108,11 @@ impl Gathering {
         }
     }
 
+    /// Nothing is gathered.
+    pub(super) fn is_empty(&self) -> bool {
+        self.open.is_empty() && self.closed.is_empty()
+    }
+
     /// Takes everything back.
     pub(super) fn take_all(&mut self) -> Vec<Spoken> {
         self.close();

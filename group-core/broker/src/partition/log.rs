@@ -147,6 +147,11 @@ impl PartitionLog {
         self.retry_at.into_iter().chain(self.rest.due_at()).min()
     }
 
+    /// The partition's time, where this replica leads.
+    pub(super) fn now(&mut self) -> Timestamp {
+        self.clock.now()
+    }
+
     /// The instant at which the partition's clock shows about `time`; `None`: an entry that is on its way will see to
     /// what is due then.
     pub(super) fn instant_of(&mut self, time: Timestamp) -> Option<Instant> {

@@ -4,6 +4,7 @@
 //! for the next one. Without a log an entry is applied as soon as it is made.
 
 mod installing;
+mod questions;
 mod replicated;
 
 use std::sync::Arc;
@@ -11,9 +12,8 @@ use std::time::Instant;
 
 use braid_machine::{Command, Refused};
 use braid_replica::{Error, ReplicaId, SnapshotRequest};
-use braid_types::{GroupId, GroupSettings, LogIndex, PartitionId, Term};
+use braid_types::{LogIndex, PartitionId, Term};
 use bytes::Bytes;
-use hashbrown::HashMap;
 use tokio::sync::{mpsc, oneshot};
 
 use super::bodies::Failure;
@@ -25,8 +25,8 @@ use super::job::{Job, Question};
 use super::log::{LogEvent, PartitionLog, Waiting};
 use super::spoken::Spoken;
 use super::surroundings::Surroundings;
-use crate::limits::{ROUND_SUBMISSIONS_MAX, UNSENT_DELIVERIES_MAX};
-use crate::{Mailbox, Submission, Totals};
+use crate::limits::{ROUND_SUBMISSIONS_MAX, TIME_MARK_MS, UNSENT_DELIVERIES_MAX};
+use crate::{Mailbox, Submission};
 
 /// Events of the log that are looked at before results are handed out.
 const EVENTS_PER_ROUND_MAX: usize = 64;
@@ -138,7 +138,7 @@ impl Owner {
         let time = self.groups.machine().next_deadline()?.plus_ms(1);
         match &mut self.log {
             None => Some(self.node.clock.instant_of(time)),
-            Some(log) => log.instant_of(time),
+            Some(log) => log.instant_of(time.min(self.groups.machine().time().plus_ms(TIME_MARK_MS))),
         }
     }
 
@@ -177,6 +177,10 @@ impl Owner {
     fn gather(&mut self, submission: Submission) {
         if matches!(self.role, Role::Stopped) {
             return self.groups.refuse(submission, Refused::Faulted);
+        }
+        let is_idle = self.gathering.is_empty() && self.log.as_ref().is_none_or(|log| !log.has_waiting());
+        if is_idle && matches!(self.role, Role::Leading) && self.groups.answer_empty_get(&submission) {
+            return;
         }
         for _ in 0..submission.commands.iter().filter(|submitted| submitted.attaches()).count() {
             self.groups.expect_member(&submission.from);
@@ -321,72 +325,6 @@ impl Owner {
         if let Role::Replaying(answer) = former {
             self.answer_in_turn(Question::Serves { answer });
         }
-    }
-
-    /// Answers when what came before is applied.
-    fn answer_in_turn(&mut self, question: Question) {
-        let due = match (&mut self.log, question) {
-            (_, question) if question.is_for_now() => Some(question),
-            // Whoever asks a replica has waited before, and not longer than it wants to.
-            (_, question @ Question::Inspect { .. }) if self.following.is_some() => Some(question),
-            (None, question) => Some(question),
-            (Some(_), question) if matches!(self.role, Role::Following | Role::Agreeing) => {
-                return self.ask_in_turn(question);
-            }
-            (Some(log), question) => log.ask(question),
-        };
-        if let Some(question) = due {
-            self.answer(question);
-        }
-    }
-
-    fn answer(&mut self, question: Question) {
-        let is_heard = match question {
-            Question::Inspect { groups, answer } => answer.send(self.groups.inspect(groups)).is_ok(),
-            Question::Totals { answer } => {
-                let (ready, unacked) = self.groups.totals();
-                let is_serving = !matches!(self.role, Role::Stopped | Role::Replaying(_));
-                // Of replicas one is counted.
-                let (ready, unacked) = if matches!(self.role, Role::Following) { (0, 0) } else { (ready, unacked) };
-                answer.send(Totals { ready, unacked, is_serving }).is_ok()
-            }
-            Question::Memos { group, answer } => answer.send(self.groups.memos(group)).is_ok(),
-            Question::Held { group, first, keeper, answer } => {
-                answer.send(self.groups.held(group, first, keeper.as_ref())).is_ok()
-            }
-            Question::Large { size_bytes_min, answer } => answer.send(self.groups.large(size_bytes_min)).is_ok(),
-            // Nobody is told that something is done of which that is not known.
-            Question::Barrier { .. } | Question::Serves { .. } if matches!(self.role, Role::Stopped) => true,
-            Question::Barrier { answer } => answer.send(()).is_ok(),
-            Question::Serves { answer } => answer.send(Ok(())).is_ok(),
-            Question::Leads { answer } => answer.send(()).is_ok(),
-            Question::Seats { answer } => answer.send(self.seats()).is_ok(),
-            Question::Reconcile { wanted, upto, answer } => {
-                self.reconcile(wanted, upto);
-                self.answer_in_turn(Question::Barrier { answer });
-                true
-            }
-        };
-        if !is_heard {
-            tracing::debug!("nobody waits for the answer any more");
-        }
-    }
-
-    /// Makes the groups that are wanted and not here, and deletes those that are here, were made by the catalog (their
-    /// ids are at most `upto`) and are not wanted: their deletion was committed and did not get here (promise P3).
-    fn reconcile(&mut self, wanted: Vec<(GroupId, GroupSettings)>, upto: GroupId) {
-        let mut wanted: HashMap<GroupId, GroupSettings> = wanted.into_iter().collect();
-        for group in self.groups.machine().group_ids() {
-            if wanted.remove(&group).is_none() && group <= upto {
-                self.gathering.add_own(Command::DeleteGroup { group, if_unused: false, if_empty: false });
-            }
-        }
-        let mut missing: Vec<(GroupId, GroupSettings)> = wanted.into_iter().collect();
-        missing.sort_unstable_by_key(|(group, _)| *group);
-        for (group, settings) in missing {
-            self.gathering.add_own(Command::CreateGroup { group, settings: Box::new(settings) });
-        }
-        self.close_entry();
     }
 
     async fn end_round(&mut self) {

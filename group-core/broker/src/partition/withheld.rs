@@ -80,12 +80,14 @@ impl Withheld {
     }
 
     /// An answer waits when it is a proof: a confirm, or that something is done. One that proves nothing waits if an
-    /// acknowledgement is not synced yet, for it may be on the same channel (promise P7).
-    pub(super) fn keeps_answer(&self, answer: &Answer, reply: &Reply) -> bool {
+    /// acknowledgement is not synced yet, for it may be on the same channel (promise P7). A new member whose first deliveries
+    /// wait (`has_effects`) is told with them: clients look for messages as soon as they have the answer.
+    pub(super) fn keeps_answer(&self, answer: &Answer, reply: &Reply, has_effects: bool) -> bool {
         let Some(synced) = self.synced else { return false };
         match answer {
             Answer::Silent => false,
-            Answer::Attach { .. } | Answer::SetWindow { .. } => self.settled_in > synced,
+            Answer::Attach { .. } => has_effects || self.settled_in > synced,
+            Answer::SetWindow { .. } => self.settled_in > synced,
             Answer::Get { .. } => self.settled_in > synced || !matches!(reply, Reply::Got { taken: None }),
             Answer::Confirm { .. }
             | Answer::ConfirmPart { .. }

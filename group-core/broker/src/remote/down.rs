@@ -3,14 +3,14 @@
 use std::borrow::Cow;
 
 use braid_machine::{Reply, Taken};
-use braid_types::{ConnectionId, GroupId, Ticket, Timestamp};
+use braid_types::{ConnectionId, GroupId, Ticket, Timestamp, Traffic};
 use bytes::{BufMut, Bytes, BytesMut};
 
 use super::bytes::{
     Decoded, Reader, Shift, next_record, put_member, put_message, put_piece, put_record, put_refused, put_reply,
 };
 use crate::memory::Shortage;
-use crate::{GroupDelivery, Inspected, Item, MemberListing};
+use crate::{Figures, GroupDelivery, Inspected, Item, MemberListing};
 
 const ITEMS: u8 = 1;
 const ARRIVED: u8 = 2;
@@ -18,6 +18,7 @@ const REPLIED: u8 = 3;
 const INSPECTED: u8 = 4;
 const APPLIED: u8 = 5;
 const SHORT: u8 = 6;
+const OVERDUE: u8 = 7;
 
 /// What comes from another node.
 #[derive(Debug)]
@@ -37,12 +38,20 @@ pub(super) enum Down {
 }
 
 pub(super) fn put_items(out: &mut BytesMut, connection: ConnectionId, items: &mut Vec<Item>, now: Timestamp) {
+    // These have records of their own, which nodes of earlier versions pass over.
+    let overdue: Vec<Item> = items.extract_if(.., |item| matches!(item, Item::Overdue { .. })).collect();
     put_record(out, ITEMS, |out| {
         out.put_u64_le(now.0);
         out.put_u64_le(connection.0);
         out.put_u32_le(u32::try_from(items.len()).unwrap_or(u32::MAX));
         items.drain(..).for_each(|item| put_item(out, &item));
     });
+    for item in overdue {
+        put_record(out, OVERDUE, |out| {
+            out.put_u64_le(connection.0);
+            put_item(out, &item);
+        });
+    }
 }
 
 pub(super) fn put_arrived(out: &mut BytesMut, connection: ConnectionId, bytes: usize) {
@@ -78,11 +87,13 @@ pub(super) fn put_inspected(out: &mut BytesMut, number: u64, groups: &[(GroupId,
         out.put_u64_le(number);
         out.put_u32_le(u32::try_from(groups.len()).unwrap_or(u32::MAX));
         for (group, inspected) in groups {
-            let Inspected { ready, delayed, unacked, members } = inspected;
+            let Inspected { ready, delayed, unacked, members, .. } = inspected;
             [group.0, *ready, *delayed, *unacked].into_iter().for_each(|number| out.put_u64_le(number));
             out.put_u32_le(u32::try_from(members.len()).unwrap_or(u32::MAX));
             members.iter().for_each(|member| put_listing(out, member));
         }
+        // Last, where nodes of earlier versions do not look.
+        groups.iter().for_each(|(_, inspected)| put_figures(out, &inspected.figures));
     });
 }
 
@@ -107,8 +118,17 @@ pub(super) fn next(input: &mut Bytes, here: Timestamp) -> Decoded<Option<Down>> 
             REPLIED => Down::Replied { number: reader.u64()?, reply: reader.reply()? },
             INSPECTED => {
                 let number = reader.u64()?;
-                let groups = (0..reader.count()?).map(|_| read_group(&mut reader)).collect::<Decoded<_>>()?;
+                let mut groups = (0..reader.count()?).map(|_| read_group(&mut reader)).collect::<Decoded<Vec<_>>>()?;
+                if !reader.0.is_empty() {
+                    for (_, inspected) in &mut groups {
+                        inspected.figures = read_figures(&mut reader)?;
+                    }
+                }
                 Down::Inspected { number, groups }
+            }
+            OVERDUE => {
+                let connection = reader.connection()?;
+                Down::Items { connection, items: vec![read_item(&mut reader, Shift { there: here, here })?] }
             }
             APPLIED => Down::Applied { number: reader.u64()?, is_applied: reader.flag()? },
             SHORT => Down::Short(Shortage { is_crowded: reader.flag()?, is_disk_full: reader.flag()? }),
@@ -159,6 +179,7 @@ fn put_item(out: &mut BytesMut, item: &Item) {
         Item::WindowSet { attachment } => put_attachment(out, 6, *attachment),
         Item::Detached { attachment } => put_attachment(out, 7, *attachment),
         Item::Cancelled { attachment } => put_attachment(out, 8, *attachment),
+        Item::Overdue { attachment } => put_attachment(out, 9, *attachment),
         // Nobody but the connection's own node has these for it.
         Item::Direct { .. }
         | Item::Moved { .. }
@@ -175,7 +196,15 @@ fn read_item(reader: &mut Reader, shift: Shift) -> Decoded<Item> {
             let (attachment, delivery, flags) = (reader.u32()?, reader.delivery()?, reader.u8()?);
             let (settled, redelivered) = (flags & 1 != 0, flags & 2 != 0);
             let (delivery_count, message) = (reader.u32()?, shift.message(reader.message()?));
-            Item::Deliver(GroupDelivery { attachment, delivery, settled, redelivered, delivery_count, message })
+            Item::Deliver(GroupDelivery {
+                attachment,
+                delivery,
+                settled,
+                redelivered,
+                delivery_count,
+                acquired_count: 0,
+                message,
+            })
         }
         2 => Item::Confirmed { ticket: Ticket(reader.u64()?), refused: reader.refused()? },
         3 => Item::ConfirmedPart { join: reader.u64()?, refused: reader.refused()? },
@@ -192,6 +221,7 @@ fn read_item(reader: &mut Reader, shift: Shift) -> Decoded<Item> {
         6 => Item::WindowSet { attachment: reader.u32()? },
         7 => Item::Detached { attachment: reader.u32()? },
         8 => Item::Cancelled { attachment: reader.u32()? },
+        9 => Item::Overdue { attachment: reader.u32()? },
         _ => return Err(braid_types::CorruptBytes { what: "item of another node" }),
     })
 }
@@ -218,6 +248,7 @@ fn read_taken(reader: &mut Reader) -> Decoded<Taken> {
         message: reader.message_id()?,
         redelivered: reader.flag()?,
         delivery_count: reader.u32()?,
+        acquired_count: 0,
         remaining: reader.u64()?,
     })
 }
@@ -258,6 +289,28 @@ fn read_listing(reader: &mut Reader) -> Decoded<MemberListing> {
 
 fn read_group(reader: &mut Reader) -> Decoded<(GroupId, Inspected)> {
     let (group, ready, delayed, unacked) = (GroupId(reader.u64()?), reader.u64()?, reader.u64()?, reader.u64()?);
-    let members = (0..reader.count()?).map(|_| read_listing(reader)).collect::<Decoded<_>>()?;
-    Ok((group, Inspected { ready, delayed, unacked, members }))
+    let members = (0..reader.count()?).map(|_| read_listing(reader)).collect::<Decoded<Vec<_>>>()?;
+    let figures = Figures { present_members: members.len() as u64, ..Figures::default() };
+    Ok((group, Inspected { ready, delayed, unacked, members, figures }))
+}
+
+fn put_figures(out: &mut BytesMut, figures: &Figures) {
+    out.put_u64_le(figures.present_members);
+    out.put_u64_le(figures.ready_bytes);
+    for Traffic { published, delivered, redelivered, accepted } in [figures.total, figures.lately] {
+        [published, delivered, redelivered, accepted].into_iter().for_each(|count| out.put_u64_le(count));
+    }
+}
+
+fn read_figures(reader: &mut Reader) -> Decoded<Figures> {
+    let (present_members, ready_bytes) = (reader.u64()?, reader.u64()?);
+    let mut traffic = || -> Decoded<Traffic> {
+        Ok(Traffic {
+            published: reader.u64()?,
+            delivered: reader.u64()?,
+            redelivered: reader.u64()?,
+            accepted: reader.u64()?,
+        })
+    };
+    Ok(Figures { present_members, ready_bytes, total: traffic()?, lately: traffic()? })
 }

@@ -116,6 +116,7 @@ async fn an_inspected_group_fills_a_listing() {
         delayed: 0,
         unacked: 0,
         members: Vec::new(),
+        figures: braid_broker::Figures::default(),
     };
     let mut inspected = within(scene.partition().inspect(Some(vec![GROUP]))).await;
     inspected.remove(0).1.fill(&mut listing);

@@ -70,8 +70,8 @@ async fn a_nats_client_that_does_not_read_is_disconnected_once() {
     assert_eq!([push(&mailbox, MAILBOX_DIRECT_BYTES_MAX), push(&mailbox, 1)], [late, late]);
     mailbox.push(confirmed(1));
     mailbox.push_batch(&mut vec![confirmed(2)]);
-    assert!(is_ready(mailbox.close_requested()));
-    assert!(!is_ready(mailbox.close_requested()), "it is asked once");
+    assert!(is_ready(mailbox.called()));
+    assert!(!is_ready(mailbox.called()), "it is asked once");
     let Some(Event::Close { reason: CloseReason::SlowConsumer, .. }) = mailbox.take_close() else { panic!() };
     assert!(mailbox.take_close().is_none());
     assert_eq!(take(&mailbox), [direct_seen()]);
@@ -123,11 +123,11 @@ async fn the_count_is_a_limit_too() {
 #[tokio::test]
 async fn the_first_reason_to_close_stands() {
     let mailbox = mailbox(1, Protocol::Nats);
-    assert!(!is_ready(mailbox.close_requested()));
+    assert!(!is_ready(mailbox.called()));
     let close = |reason| Event::Close { reason, text: String::new() };
     mailbox.request_close(close(CloseReason::TakenOver));
     mailbox.request_close(close(CloseReason::ShuttingDown));
-    assert!(is_ready(mailbox.close_requested()));
+    assert!(is_ready(mailbox.called()));
     assert!(matches!(mailbox.take_close(), Some(Event::Close { reason: CloseReason::TakenOver, .. })));
     assert!(mailbox.take_close().is_none());
     mailbox.push(confirmed(1));

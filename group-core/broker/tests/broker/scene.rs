@@ -246,7 +246,15 @@ pub(crate) enum Seen {
 impl Seen {
     pub(crate) fn of(item: Item) -> Self {
         match item {
-            Item::Deliver(GroupDelivery { attachment, delivery, settled, redelivered, delivery_count, message }) => {
+            Item::Deliver(GroupDelivery {
+                attachment,
+                delivery,
+                settled,
+                redelivered,
+                delivery_count,
+                message,
+                ..
+            }) => {
                 let (delivery, body) = (delivery.0, body_of(&message));
                 Self::Delivered(Delivered { attachment, delivery, settled, redelivered, delivery_count, body })
             }
@@ -265,6 +273,7 @@ impl Seen {
             Item::WindowSet { .. }
             | Item::Moved { .. }
             | Item::Done(_)
+            | Item::Overdue { .. }
             | Item::RightsChanged
             | Item::Synced
             | Item::Event(_) => Self::Other,

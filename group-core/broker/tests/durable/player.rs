@@ -200,7 +200,15 @@ impl Player {
                 (Ok(member), Some(seat)) => seat.member = Some(member),
                 (result, _) => assert!(!self.is_up, "{result:?}"),
             },
-            Item::Deliver(GroupDelivery { attachment, delivery, redelivered, delivery_count, message, settled }) => {
+            Item::Deliver(GroupDelivery {
+                attachment,
+                delivery,
+                redelivered,
+                delivery_count,
+                message,
+                settled,
+                ..
+            }) => {
                 assert!(!settled);
                 let seat = self.seats.get(&(client, attachment)).expect("it is for somebody");
                 let (group, member) = (seat.group, seat.member.expect("the answer comes first"));

@@ -31,7 +31,7 @@ impl Group {
             }
             return Ok(Reply::Enqueued { groups: 1 });
         }
-        if self.refuses_publish() || identity.is_some_and(is_too_long) {
+        if self.rejects(header.size_bytes) || self.has_too_many() || identity.is_some_and(is_too_long) {
             self.note_newest(id);
             self.drop_refused(context, header, shared);
             return Ok(Reply::Refused(Refused::LimitReached));
@@ -50,6 +50,11 @@ impl Group {
         if let Some(ttl_ms) = self.settings.message_ttl_ms {
             message.expires_at = message.expires_at.min(context.now().plus_ms(ttl_ms));
         }
+        self.meter.get_or_insert_default().at(context.now()).published += 1;
+        if self.settings.postpones {
+            self.backlog.delayed.insert(message.expires_at, message);
+            return Ok(Reply::Enqueued { groups: 1 });
+        }
         // Even if handing it out finds a broken invariant, the group holds the message.
         if let Err(broken) = self.take_in(context, message) {
             self.fault = Some(Box::new(broken));
@@ -62,10 +67,6 @@ impl Group {
         self.publishers.as_mut().is_some_and(|publishers| publishers.knows(identity, window_ms, context.now()))
     }
 
-    fn refuses_publish(&self) -> bool {
-        self.rejects_publishes || self.has_too_many()
-    }
-
     fn has_too_many(&self) -> bool {
         let held = self.backlog.count() + self.in_flight.count() + self.backlog.dead_letters.count();
         held >= MESSAGES_PER_GROUP_MAX
@@ -74,7 +75,7 @@ impl Group {
     /// A message that the group does not take is a dead letter, where it is told so: kept, if dead letters are.
     fn drop_refused(&mut self, context: &mut Context<'_>, header: MessageHeader, shared: bool) {
         let id = context.message_id();
-        if !self.rejects_publishes || self.settings.overflow != Overflow::RejectPublishDeadLetter {
+        if !self.rejects(header.size_bytes) || self.settings.overflow != Overflow::RejectPublishDeadLetter {
             return context.note_dropped(id, DropReason::Refused, 0, false);
         }
         if !self.backlog.dead_letters.keeps || self.has_too_many() {

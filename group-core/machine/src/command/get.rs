@@ -20,7 +20,8 @@ impl Group {
         settled: bool,
         on_loss: Outcome,
     ) -> Sound<Reply> {
-        if self.settings.single_active || self.settings.strategy == Strategy::Key {
+        if (self.settings.single_active && !self.settings.has_classic_rules) || self.settings.strategy == Strategy::Key
+        {
             return Ok(Reply::Refused(Refused::Exclusive));
         }
         let id = context.member_id();
@@ -42,8 +43,10 @@ impl Group {
             message: message.id,
             redelivered: self.may_be_known(&message),
             delivery_count: message.delivery_count,
+            acquired_count: message.acquired_count,
             remaining: self.backlog.ready.count(),
         };
+        self.meter.get_or_insert_default().count_delivery(context.now(), taken.redelivered);
         message.acquired_count = message.acquired_count.saturating_add(1);
         if settled {
             context.release(&message);

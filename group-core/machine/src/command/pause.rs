@@ -61,6 +61,7 @@ impl Group {
             message: handed_out.message.id,
             redelivered: true,
             delivery_count: handed_out.message.delivery_count,
+            acquired_count: handed_out.message.acquired_count,
             settled: false,
         }));
         Ok(reply)

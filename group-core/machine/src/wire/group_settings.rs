@@ -4,14 +4,18 @@ use braid_types::CorruptBytes;
 use bytes::{Bytes, BytesMut};
 
 use super::Field;
-use crate::{GroupSettings, Overflow, RetryDelay, Strategy};
+use crate::{GroupSettings, Overflow, RetryAfter, RetryDelay, Strategy};
 
 /// Of the fields below; a later version has more of them.
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
+
+/// Without the last three fields. Written wherever those say nothing, so that nodes of earlier versions read it.
+const FIRST_VERSION: u8 = 1;
 
 impl Field for GroupSettings {
     fn put(&self, out: &mut BytesMut) {
-        VERSION.put(out);
+        let has_more = self.postpones || self.has_classic_rules || self.retry_after != RetryAfter::Failure;
+        (if has_more { VERSION } else { FIRST_VERSION }).put(out);
         self.delivery_limit.put(out);
         self.strategy.put(out);
         self.priority_max.put(out);
@@ -25,10 +29,16 @@ impl Field for GroupSettings {
         self.member_timeout_ms.put(out);
         self.token_window_ms.put(out);
         self.keeps_dead_letters.put(out);
+        if has_more {
+            self.retry_after.put(out);
+            self.postpones.put(out);
+            self.has_classic_rules.put(out);
+        }
     }
 
     fn read(input: &mut Bytes) -> Result<Self, CorruptBytes> {
-        if u8::read(input)? != VERSION {
+        let version = u8::read(input)?;
+        if !(FIRST_VERSION..=VERSION).contains(&version) {
             return Err(CorruptBytes { what: "version of a group's settings" });
         }
         Ok(Self {
@@ -45,6 +55,9 @@ impl Field for GroupSettings {
             member_timeout_ms: Field::read(input)?,
             token_window_ms: Field::read(input)?,
             keeps_dead_letters: Field::read(input)?,
+            retry_after: if version == VERSION { Field::read(input)? } else { RetryAfter::Failure },
+            postpones: version == VERSION && bool::read(input)?,
+            has_classic_rules: version == VERSION && bool::read(input)?,
         })
     }
 }
@@ -101,5 +114,25 @@ impl Field for RetryDelay {
 
     fn read(input: &mut Bytes) -> Result<Self, CorruptBytes> {
         Ok(Self { delay_ms_min: Field::read(input)?, delay_ms_max: Field::read(input)? })
+    }
+}
+
+impl Field for RetryAfter {
+    fn put(&self, out: &mut BytesMut) {
+        let byte: u8 = match self {
+            Self::Failure => 0,
+            Self::Release => 1,
+            Self::Either => 2,
+        };
+        byte.put(out);
+    }
+
+    fn read(input: &mut Bytes) -> Result<Self, CorruptBytes> {
+        match u8::read(input)? {
+            0 => Ok(Self::Failure),
+            1 => Ok(Self::Release),
+            2 => Ok(Self::Either),
+            _ => Err(CorruptBytes { what: "kind of delayed retry" }),
+        }
     }
 }

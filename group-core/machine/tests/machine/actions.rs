@@ -262,6 +262,7 @@ fn settings() -> impl Strategy<Value = GroupSettings> {
         token_window_ms: ways.2,
         priority_max: ways.3,
         keeps_dead_letters: ways.4,
+        ..GroupSettings::default()
     })
 }
 

@@ -236,6 +236,7 @@ impl Model {
                     message: message.id,
                     redelivered: true,
                     delivery_count: message.failed,
+                    acquired_count: message.acquired,
                     settled: false,
                 }));
                 reply
@@ -431,6 +432,7 @@ impl Model {
             message: message.id,
             redelivered: message.acquired > 0 || message.id.index <= group.doubted_upto,
             delivery_count: message.failed,
+            acquired_count: message.acquired,
             remaining: group.ready.len() as u64,
         };
         message.acquired += 1;

@@ -14,6 +14,9 @@ pub enum BindError {
     /// The key of a binding to an `x-consistent-hash` exchange is no weight.
     #[error("invalid weight, expected a number from 1 to 1000")]
     Weight,
+    /// Such a key is a number below 1.
+    #[error("The binding key must be greater than 0")]
+    NoWeight,
     /// [`crate::limits::EXCHANGE_BINDINGS_MAX`].
     #[error("too many bindings")]
     TooMany,

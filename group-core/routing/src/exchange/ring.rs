@@ -24,8 +24,10 @@ impl Ring {
         Self { buckets: Vec::new(), header }
     }
 
-    pub(super) fn add(&mut self, target: u32, weight: usize) {
-        self.buckets.extend(core::iter::repeat_n(target, weight));
+    /// Buckets are in the order of their targets, not of the bindings: a ring that is built again from a snapshot is the same.
+    pub(super) fn add(&mut self, target: u32, weight: usize, is_before: impl Fn(u32) -> bool) {
+        let at = self.buckets.partition_point(|other| is_before(*other));
+        self.buckets.splice(at..at, core::iter::repeat_n(target, weight));
     }
 
     pub(super) fn remove(&mut self, target: u32, weight: usize) {
@@ -53,8 +55,12 @@ impl Ring {
 
 /// How many buckets a binding with this key is worth.
 pub(super) fn weight(key: &[u8]) -> Result<usize, BindError> {
-    let weight = core::str::from_utf8(key).ok().and_then(|text| text.parse().ok());
-    weight.filter(|weight| (1..=WEIGHT_MAX).contains(weight)).ok_or(BindError::Weight)
+    let weight: Option<isize> = core::str::from_utf8(key).ok().and_then(|text| text.parse().ok());
+    match weight {
+        Some(..=0) => Err(BindError::NoWeight),
+        Some(weight) if weight.cast_unsigned() <= WEIGHT_MAX => Ok(weight.cast_unsigned()),
+        _ => Err(BindError::Weight),
+    }
 }
 
 fn bucket(mut hash: u64, count: usize) -> usize {

@@ -26,7 +26,7 @@ pub(super) struct Ends {
 impl Catalog {
     pub(super) fn bind(&mut self, ends: Ends, changes: &mut Changes<'_>) -> Result<Reply, Refusal> {
         let vhost = self.vhost_mut(&ends.vhost)?;
-        if ends.exchange.is_empty() {
+        if ends.exchange.is_empty() || ends.target == BindTarget::Exchange(Bytes::new()) {
             return Err(refusals::default_exchange());
         }
         if !vhost.exchanges.contains_key(&ends.exchange) {
@@ -51,8 +51,21 @@ impl Catalog {
         if ends.exchange.is_empty() {
             return Err(refusals::default_exchange());
         }
+        let is_bound = |name: &Bytes| {
+            let Some(row) = vhost.groups.get(name) else { return false };
+            let (exchange, key, arguments) = (ends.exchange.clone(), ends.key.clone(), ends.arguments.clone());
+            vhost.bindings.contains(&Binding {
+                exchange,
+                target: Target::Group(row.id),
+                target_name: name.clone(),
+                key,
+                arguments,
+            })
+        };
+        let is_there = matches!(&ends.target, BindTarget::Group(name) if is_bound(name));
         let (target, target_name) = match find(vhost, ends.target, ends.connection) {
             Err(refusal) if refusal.kind == RefusalKind::NotFound => return Ok(Reply::Done),
+            Err(refusal) if refusal.kind == RefusalKind::ResourceLocked && !is_there => return Ok(Reply::Done),
             found => found?,
         };
         let (exchange, key, arguments) = (ends.exchange, ends.key, ends.arguments);
@@ -69,6 +82,9 @@ fn find(vhost: &Vhost, target: BindTarget, connection: ConnectionId) -> Result<(
             let row = vhost.groups.get(&name).ok_or_else(|| refusals::no_group(&name, &vhost.name))?;
             if row.is_shared() {
                 return Err(refusals::shared_group(&row.name, &vhost.name));
+            }
+            if row.is_postponed() {
+                return Err(refusals::postponed_group(&row.name, &vhost.name));
             }
             Catalog::may_use(row, connection)?;
             Ok((Target::Group(row.id), name))

@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use crate::{
     Catalog, GroupKind, GroupOptions, GroupRow, Reply, StorageClass,
-    arguments::{self, QueueType},
+    arguments::{self, Moment, QueueType},
     changes::Changes,
     limits::{GROUPS_MAX, NAME_BYTES_MAX},
     refusals,
@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Names that begin like this are made by the broker alone.
-const BROKER_PREFIXES: [&str; 2] = ["$share/", "$queue/"];
+const BROKER_PREFIXES: [&str; 3] = ["$share/", "$queue/", "amq.*"];
 
 /// How a made name begins.
 const MADE_PREFIX: &[u8] = b"amq.gen-";
@@ -43,8 +43,7 @@ impl Catalog {
         changes: &mut Changes<'_>,
     ) -> Result<Reply, Refusal> {
         let vhost = self.vhost_mut(&wanted.vhost)?;
-        let is_made = wanted.name.is_empty();
-        if is_made {
+        if wanted.name.is_empty() {
             wanted.name = made_name(vhost, suffix);
         } else if let Some(row) = existing(vhost, &wanted)? {
             return Ok(Reply::Declared { row, created: false });
@@ -53,7 +52,7 @@ impl Catalog {
         if most > 0 && vhost.groups.values().filter(|row| !row.is_shared()).count() >= most {
             return Err(refusals::quota("queue", most, &wanted.vhost));
         }
-        let class = check_new(&wanted, is_made, self.lasting_type())?;
+        let class = check_new(&wanted, self.default_queue_type(&wanted.vhost), Moment::InTheLog)?;
         let options = GroupOptions::from_arguments(&wanted.arguments, class);
         let row = self.place(GroupRow {
             id: GroupId(0),
@@ -73,9 +72,22 @@ impl Catalog {
         Ok(Reply::Declared { row: self.insert_group(row, changes)?, created: true })
     }
 
-    /// What a queue becomes that lasts and does not say: in a cluster one that outlives its node.
-    fn lasting_type(&self) -> QueueType {
-        if self.placement.offering().count() > 1 { QueueType::Quorum } else { QueueType::Classic }
+    /// The reply to a declare that would change nothing.
+    pub(super) fn foresee_group(&self, mut wanted: Wanted, suffix: u64) -> Option<Reply> {
+        let vhost = self.vhosts.get(&wanted.vhost)?;
+        if wanted.name.is_empty() {
+            wanted.name = made_name(vhost, suffix);
+        } else if let Some(row) = existing(vhost, &wanted).ok()? {
+            return Some(Reply::Declared { row, created: false });
+        }
+        check_new(&wanted, self.default_queue_type(&wanted.vhost), Moment::BeforeTheLog).err().map(Reply::Refused)
+    }
+
+    /// What a queue of a vhost becomes that lasts and does not say: what the vhost says, or in a cluster one that outlives its node.
+    #[must_use]
+    pub fn default_queue_type(&self, vhost: &[u8]) -> QueueType {
+        let usual = if self.placement.offering().count() > 1 { QueueType::Quorum } else { QueueType::Classic };
+        self.profile(vhost).and_then(|profile| profile.default_queue_type).unwrap_or(usual)
     }
 
     pub(super) fn delete_group(&mut self, group: GroupId, changes: &mut Changes<'_>) -> Reply {
@@ -103,10 +115,11 @@ impl Catalog {
         Ok(row)
     }
 
-    /// Puts in a new group that has its place.
+    /// Puts in a new group that has its place, with the options that its policies give it.
     pub(super) fn insert_group(&mut self, row: GroupRow, changes: &mut Changes<'_>) -> Result<Arc<GroupRow>, Refusal> {
-        let row = Arc::new(row);
-        self.vhost_mut(&row.vhost)?.put_group(&row, changes)?;
+        let vhost = self.vhost_mut(&row.vhost)?;
+        let row = Arc::new(GroupRow { options: vhost.policies.options(&row), ..row });
+        vhost.put_group(&row, changes)?;
         self.last_group = self.last_group.max(row.id.0);
         self.placement.add(row.leader, row.partition);
         self.by_id.insert(row.id, Arc::clone(&row));
@@ -118,10 +131,11 @@ impl Catalog {
         Ok(row)
     }
 
-    /// Puts a changed row in the place of the old one.
+    /// Puts a changed row in the place of the old one, likewise.
     pub(super) fn replace_group(&mut self, row: GroupRow, changes: &mut Changes<'_>) -> Result<Arc<GroupRow>, Refusal> {
-        let row = Arc::new(row);
-        self.vhost_mut(&row.vhost)?.put_group(&row, changes)?;
+        let vhost = self.vhost_mut(&row.vhost)?;
+        let row = Arc::new(GroupRow { options: vhost.policies.options(&row), ..row });
+        vhost.put_group(&row, changes)?;
         self.by_id.insert(row.id, Arc::clone(&row));
         changes.group_changed(&row);
         Ok(row)
@@ -140,7 +154,7 @@ pub(super) fn check_flag(name: &str, current: bool, received: bool, which: &str)
 /// so that a stranger learns nothing about it.
 fn existing(vhost: &Vhost, wanted: &Wanted) -> Result<Option<Arc<GroupRow>>, Refusal> {
     for prefix in BROKER_PREFIXES {
-        if wanted.name.starts_with(prefix.as_bytes()) {
+        if wanted.name.starts_with(prefix.trim_end_matches('*').as_bytes()) {
             return Err(refusals::reserved("queue", &wanted.name, prefix));
         }
     }
@@ -151,28 +165,30 @@ fn existing(vhost: &Vhost, wanted: &Wanted) -> Result<Option<Arc<GroupRow>>, Ref
         return Err(refusals::locked(&row.name, &row.vhost));
     }
     let which = refusals::group_text(&row.name, &row.vhost);
-    check_flag("durable", row.durable, wanted.durable, &which)?;
+    // An exclusive queue is never durable, whatever was said.
+    if row.exclusive.is_none() {
+        check_flag("durable", row.durable, wanted.durable, &which)?;
+    }
     check_flag("auto_delete", row.auto_delete, wanted.auto_delete, &which)?;
     arguments::check_group_equivalent(&row.arguments, row.class, &wanted.arguments, &which)?;
     Ok(Some(Arc::clone(row)))
 }
 
 /// Checks a group to be made, and resolves its storage class; `lasting`: what it becomes if it can and names no type.
-fn check_new(wanted: &Wanted, is_made: bool, lasting: QueueType) -> Result<StorageClass, Refusal> {
+fn check_new(wanted: &Wanted, lasting: QueueType, moment: Moment) -> Result<StorageClass, Refusal> {
     let which = refusals::group_text(&wanted.name, &wanted.vhost);
-    if wanted.name.starts_with(b"amq.") && !is_made {
-        return Err(refusals::reserved("queue", &wanted.name, "amq.*"));
-    }
     if wanted.name.len() > NAME_BYTES_MAX {
         return Err(refusals::limit("queue name length"));
     }
     arguments::check_size(&wanted.arguments)?;
     let is_lasting = wanted.durable && wanted.exclusive.is_none();
+    arguments::check_names_exchange("x-dead-letter-exchange", &wanted.arguments, &which)?;
     let asked = arguments::queue_type(&wanted.arguments, &which)?;
-    let can_be_lasting =
-        || is_lasting && !wanted.auto_delete && arguments::check_group(&wanted.arguments, lasting, &which).is_ok();
+    let can_be_lasting = || {
+        is_lasting && !wanted.auto_delete && arguments::check_group(&wanted.arguments, lasting, &which, moment).is_ok()
+    };
     let queue_type = asked.unwrap_or_else(|| if can_be_lasting() { lasting } else { QueueType::Classic });
-    arguments::check_group(&wanted.arguments, queue_type, &which)?;
+    arguments::check_group(&wanted.arguments, queue_type, &which, moment)?;
     if queue_type == QueueType::Quorum {
         for (property, is_refused) in [
             ("auto-delete", wanted.auto_delete),

@@ -64,8 +64,7 @@ impl Catalog {
             let partition = self.placement.choose_on(row.leader, kind).unwrap_or(row.partition);
             self.placement.remove(row.leader, row.partition);
             self.placement.add(row.leader, partition);
-            let options = GroupOptions::of_share(class);
-            let row = self.replace_group(GroupRow { class, partition, options, ..GroupRow::clone(&row) }, changes)?;
+            let row = self.replace_group(GroupRow { class, partition, ..GroupRow::clone(&row) }, changes)?;
             // Those that took its messages directly have to become members.
             changes.resolution_changed(&pair.vhost, &pair.share);
             return Ok(Reply::Declared { row, created: false });
@@ -86,7 +85,7 @@ impl Catalog {
             auto_delete: true,
             exclusive: None,
             arguments: Vec::new(),
-            options: GroupOptions::of_share(class),
+            options: GroupOptions::default(),
             partition: PartitionId(0),
             leader: node,
             epoch: Epoch(1),

@@ -32,10 +32,11 @@ impl Catalog {
         Ok(Reply::Vhost { name, created: true })
     }
 
-    pub(super) fn delete_vhost(&mut self, name: &Bytes, changes: &mut Changes<'_>) -> Reply {
-        let Some(vhost) = self.vhosts.get(name) else {
-            return Reply::Done;
-        };
+    pub(super) fn delete_vhost(&mut self, name: &Bytes, changes: &mut Changes<'_>) -> Result<Reply, Refusal> {
+        let Some(vhost) = self.vhosts.get(name) else { return Ok(Reply::Done) };
+        if vhost.profile.is_protected {
+            return Err(refusals::protected(name));
+        }
         let groups: Vec<_> = vhost.groups.values().map(|row| row.id).collect();
         for group in groups {
             self.delete_group(group, changes);
@@ -46,7 +47,7 @@ impl Catalog {
             Arc::make_mut(user).rights.remove(name);
             changes.rights_changed();
         }
-        Reply::Done
+        Ok(Reply::Done)
     }
 
     pub(super) fn put_user(

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use braid_catalog::{Catalog, Command, Effect, GroupRow, Reply};
+use braid_catalog::{Catalog, Command, Effect, GroupRow, Parameter, Policy, PolicyKind, Reply};
 use braid_types::{
     Address, BindTarget, ConnectionId, Filter, GroupId, HeaderValue, Headers, Machine, Protocol, Refusal, Stamp,
 };
@@ -191,4 +191,16 @@ pub(crate) fn open(share: &str, filter: &str, logged: bool) -> Command {
         logged,
         node: 0,
     }
+}
+
+/// A policy for everything that `pattern` matches, which is also its name.
+pub(crate) fn policy(kind: PolicyKind, pattern: &str, priority: i64, definition: &[(&str, HeaderValue)]) -> Command {
+    let policy =
+        Policy { pattern: pattern.into(), apply_to: "all".into(), priority, definition: arguments(definition) };
+    Command::SetParameter(Box::new(Parameter::Policy {
+        vhost: vhost(),
+        kind,
+        name: text(pattern),
+        policy: Some(policy),
+    }))
 }

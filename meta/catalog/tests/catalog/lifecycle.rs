@@ -86,8 +86,7 @@ fn a_group_without_a_name_gets_one_that_is_free() {
     let second = kit.declare("");
     assert!(first.name.starts_with(b"amq.gen-") && first.name.len() == 19, "{:?}", first.name);
     assert_ne!(first.name, second.name);
-    let name = String::from_utf8_lossy(&first.name).to_string();
-    assert_eq!(kit.declare(&name), first);
+    assert_eq!(kit.catalog.group(b"/", &first.name), Some(&first));
 }
 
 #[test]

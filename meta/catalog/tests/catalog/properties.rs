@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use braid_catalog::{Catalog, Command, Effect, Quota, QuotaOf, Reply, Rights, StorageClass, Target, UserRow};
+use braid_catalog::{
+    Catalog, Command, Effect, PolicyKind, Quota, QuotaOf, Reply, Rights, StorageClass, Target, UserRow,
+};
 use braid_types::{
     Address, BindTarget, ConnectionId, Filter, GroupId, HeaderValue, Machine, PartitionId, PartitionKind, Protocol,
     Stamp, Wire,
@@ -12,7 +14,7 @@ use braid_types::{
 use bytes::{Bytes, BytesMut};
 use proptest::{collection::vec, prelude::*, sample::select};
 
-use crate::kit::{arguments, mqtt, text, word};
+use crate::kit::{arguments, mqtt, policy, text, word};
 
 const VHOSTS: [&str; 2] = ["/", "v"];
 const NAMES: [&str; 5] = ["n", "m", "amq.gen-x", "$share/n/a/+", ""];
@@ -36,7 +38,12 @@ fn some_arguments() -> impl Strategy<Value = Vec<(Bytes, HeaderValue)>> {
 }
 
 fn declares() -> impl Strategy<Value = Command> {
-    let exchange = (one_of(&VHOSTS), one_of(&EXCHANGES), one_of(&["topic", "direct", "headers"]), any::<[bool; 3]>())
+    let exchange = (
+        one_of(&VHOSTS),
+        one_of(&EXCHANGES),
+        one_of(&["topic", "direct", "headers", "x-delayed-message"]),
+        any::<[bool; 3]>(),
+    )
         .prop_map(|(vhost, name, kind, [durable, auto_delete, internal])| Command::DeclareExchange {
             vhost,
             name,
@@ -44,7 +51,7 @@ fn declares() -> impl Strategy<Value = Command> {
             durable,
             auto_delete,
             internal,
-            arguments: Vec::new(),
+            arguments: arguments(&[("x-delayed-type", word("topic"))]),
         });
     let group = (one_of(&VHOSTS), one_of(&NAMES), any::<[bool; 3]>(), some_arguments(), 0..3u64).prop_map(
         |(vhost, name, [durable, exclusive, auto_delete], arguments, suffix)| Command::DeclareGroup {
@@ -116,6 +123,9 @@ fn command() -> impl Strategy<Value = Command> {
         1 => (one_of(&VHOSTS), 0..4u32).prop_map(|(name, groups)| Command::SetQuota {
             of: QuotaOf::Vhost(name),
             quota: Quota { groups, ..Quota::default() },
+        }),
+        2 => (select(&SHARES[..]), -1..3i64).prop_map(|(pattern, most)| {
+            policy(PolicyKind::Ordinary, pattern, most, &[("max-length", HeaderValue::Integer(most))])
         }),
         8 => declares(),
         10 => bindings(),

@@ -28,8 +28,7 @@ fn group_declares() {
         (
             declare("ttl", true, None, arguments(&[("x-message-ttl", HeaderValue::Integer(2000))])),
             RefusalKind::PreconditionFailed,
-            "inequivalent arg 'x-message-ttl' for queue 'ttl' in vhost '/': received the value '2000' of type \
-             'signedint' but current is the value '1000' of type 'signedint'",
+            "inequivalent arg 'x-message-ttl' for queue 'ttl' in vhost '/': received '2000' but current is '1000'",
         ),
         (
             declare("ttl", true, None, Vec::new()),
@@ -40,8 +39,7 @@ fn group_declares() {
         (
             declare("q", true, None, arguments(&[("x-queue-type", word("quorum"))])),
             RefusalKind::PreconditionFailed,
-            "inequivalent arg 'x-queue-type' for queue 'q' in vhost '/': received the value 'quorum' of type \
-             'longstr' but current is the value 'classic' of type 'longstr'",
+            "inequivalent arg 'x-queue-type' for queue 'q' in vhost '/': received 'quorum' but current is 'classic'",
         ),
         (
             declare("amq.mine", true, None, Vec::new()),
@@ -83,11 +81,8 @@ fn group_arguments() {
         ("x-overflow", HeaderValue::Boolean(true), "{unacceptable_type,bool}"),
         ("x-single-active-consumer", word("true"), "{unacceptable_type,longstr}"),
         ("x-dead-letter-routing-key", word("k"), "routing_key_but_no_dlx_defined"),
-        ("x-dead-letter-exchange", HeaderValue::Integer(1), "{unacceptable_type,signedint}"),
         ("x-queue-type", word("fast"), "\"unsupported queue type 'fast'\""),
         ("x-delayed-retry-type", word("always"), "invalid_delayed_retry_type"),
-        ("x-delayed-retry-type", word("all"), "delayed_retry_type_not_implemented,all"),
-        ("x-delayed-retry-type", word("returned"), "delayed_retry_type_not_implemented,returned"),
         ("x-delayed-retry-type", HeaderValue::Integer(1), "{unacceptable_type,signedint}"),
         ("x-delayed-retry-min", HeaderValue::Integer(0), "{value_zero,0}"),
         ("x-delayed-retry-min", HeaderValue::Integer(315_360_000_001), "{value_too_large,315360000001}"),
@@ -98,11 +93,15 @@ fn group_arguments() {
         ("x-deduplication-window", HeaderValue::Integer(-1), "{value_negative,-1}"),
     ];
     let mut kit = Kit::new();
+    kit.done(Command::RaiseLevel { level: braid_catalog::LEVEL });
     for (name, value, why) in cases {
         let refusal = kit.refused(declare("q", true, None, arguments(&[(name, value)])));
         assert_eq!(refusal.kind, RefusalKind::PreconditionFailed);
         assert_eq!(refusal.text, format!("invalid arg '{name}' for queue 'q' in vhost '/': {why}"));
     }
+    let refusal =
+        kit.refused(declare("q", true, None, arguments(&[("x-dead-letter-exchange", HeaderValue::Integer(1))])));
+    assert_eq!(refusal.text, "invalid type 'signedint' for arg 'x-dead-letter-exchange' in queue 'q' in vhost '/'");
     let range = arguments(&[
         ("x-delayed-retry-min", HeaderValue::Integer(2)),
         ("x-delayed-retry-max", HeaderValue::Integer(1)),
@@ -158,8 +157,8 @@ fn exchanges() {
         (exchange("y", "fast"), RefusalKind::PreconditionFailed, "unknown exchange type 'fast'"),
         (
             exchange("y", "x-delayed-message"),
-            RefusalKind::NotImplemented,
-            "exchange type 'x-delayed-message' is not implemented",
+            RefusalKind::Unavailable,
+            "some nodes are of an earlier version, and do not know that yet",
         ),
         (
             exchange("x", "fanout"),
@@ -218,6 +217,12 @@ fn bindings() {
         assert_eq!((refusal.kind, refusal.text.as_str()), (kind, words), "{command:?}");
     }
     assert_eq!(kit.refused(bind("other", "amq.direct", "k")).kind, RefusalKind::ResourceLocked);
+    kit.done(unbind("other", "amq.direct", "k"));
+    let mut by_owner = bind("other", "amq.direct", "k");
+    if let Command::Bind { connection, .. } = &mut by_owner {
+        *connection = ConnectionId(9);
+    }
+    kit.done(by_owner);
     assert_eq!(kit.refused(unbind("other", "amq.direct", "k")).kind, RefusalKind::ResourceLocked);
     // Undoing what is not there is done already.
     kit.done(unbind("q", "amq.direct", "k"));

@@ -129,7 +129,7 @@ fn a_wildcard_reaches_reserved_levels_of_its_own_protocol_alone() {
     let address = Address::from_notation(Protocol::Amqp, key).unwrap();
     for (origin, count) in [(Some(Protocol::Amqp), 1), (Some(Protocol::Nats), 0), (None, 0)] {
         let mut targets = Vec::new();
-        let publish = Publish { exchange: b"amq.topic", key, address: Some(&address) };
+        let publish = Publish { has_waited: false, exchange: b"amq.topic", key, address: Some(&address) };
         kit.catalog.route_from(origin, VHOST, publish, &mut Vec::new, &mut targets).unwrap();
         assert_eq!(targets.len(), count, "{origin:?}");
     }
@@ -183,7 +183,7 @@ fn plain_subscriptions_hear_what_comes_to_the_topic_exchange_by_any_way() {
     let mut kit = Kit::new();
     kit.done(exchange("first", "fanout"));
     let is_heard = |kit: &Kit| {
-        let publish = Publish { exchange: b"first", key: b"a", address: None };
+        let publish = Publish { has_waited: false, exchange: b"first", key: b"a", address: None };
         kit.catalog.route_from(None, VHOST, publish, &mut Vec::new, &mut Vec::new()).unwrap()
     };
     assert!(!is_heard(&kit));

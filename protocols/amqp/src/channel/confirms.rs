@@ -5,7 +5,7 @@
 
 use alloc::{collections::VecDeque, vec::Vec};
 
-use braid_types::PublishResult;
+use braid_types::{Act, PublishResult};
 
 use super::Channel;
 use crate::{
@@ -42,6 +42,11 @@ impl Confirms {
         }
         self.stages.push_back(Stage::Waiting);
         Ok(self.answered + self.stages.len() as u64)
+    }
+
+    /// Publishes that have no answer yet.
+    pub(super) fn waiting(&self) -> usize {
+        self.stages.iter().filter(|stage| **stage == Stage::Waiting).count()
     }
 
     /// Notes what became of the publish whose number ends in `low_bits`. True if it is the first since the last flush.
@@ -110,6 +115,7 @@ impl Channel {
             PublishResult::Accepted | PublishResult::Unroutable => Stage::Acked,
             PublishResult::Refused(_) => Stage::Nacked,
         };
+        outlet.activity.count(Act::Confirmed, (stage == Stage::Acked).into());
         if self.confirms.as_mut().is_some_and(|confirms| confirms.decide(low_bits, stage)) {
             outlet.unflushed.push(self.number);
         }
@@ -122,7 +128,7 @@ impl Channel {
         let Some(confirms) = &mut self.confirms else { return };
         confirms.flush(|stage, delivery_tag, multiple| {
             if stage == Stage::Nacked {
-                outlet.send(number, &basic::Nack { delivery_tag, multiple, requeue: false });
+                outlet.send(number, &basic::Nack { delivery_tag, multiple, requeue: true });
             } else {
                 outlet.send(number, &basic::Ack { delivery_tag, multiple });
             }

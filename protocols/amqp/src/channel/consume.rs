@@ -1,10 +1,10 @@
 //! Consumers: making them, ending them, and hearing that the broker ended them.
 
-use alloc::{boxed::Box, format, string::String, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeSet, format, string::String, vec::Vec};
 
 use braid_types::{
-    HeaderValue, Headers, Outcome, Request, RetainedDelivery, Settlement, Source, Subscribe, SubscriptionId,
-    UnackedOnEnd,
+    ConsumerReport, HeaderValue, Headers, Outcome, Request, RetainedDelivery, Settlement, Source, Subscribe,
+    SubscriptionId, Timestamp, UnackedOnEnd,
 };
 use bytes::Bytes;
 
@@ -15,6 +15,10 @@ use crate::{
     limits::{CONSUMERS_PER_CHANNEL_MAX, UNLIMITED_PREFETCH_MESSAGES},
     method::{Method, basic},
 };
+
+/// The arguments of a consumer.
+const PRIORITY: &str = "x-priority";
+const TIMEOUT: &str = "x-consumer-timeout";
 
 /// How far a consumer has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,9 +39,30 @@ pub(crate) struct Consumer {
     stage: Stage,
     /// It gets direct replies.
     gets_replies: bool,
+    queue: Bytes,
+    exclusive: bool,
+    priority: i32,
+    /// How long it may hold a delivery, if it has said so itself (`x-consumer-timeout`).
+    pub(super) timeout_ms: Option<u64>,
 }
 
 impl Consumer {
+    pub(super) fn report(&self, subscription: SubscriptionId) -> ConsumerReport {
+        let priority = (self.priority != 0).then(|| (PRIORITY, self.priority.into()));
+        let timeout = self.timeout_ms.map(|timeout_ms| (TIMEOUT, timeout_ms.cast_signed()));
+        let arguments =
+            priority.into_iter().chain(timeout).map(|(name, value)| (name.into(), HeaderValue::Integer(value)));
+        ConsumerReport {
+            subscription,
+            tag: self.tag.clone(),
+            group: self.queue.clone(),
+            no_ack: self.no_ack,
+            exclusive: self.exclusive,
+            prefetch: self.prefetch,
+            arguments: arguments.collect(),
+        }
+    }
+
     /// Whether its window is anything to the broker.
     pub(super) fn is_limited(&self) -> bool {
         !self.no_ack && !self.is_cancelling()
@@ -70,13 +95,26 @@ impl Channel {
         let gets_replies = is_direct(&consume.queue);
         let name =
             if gets_replies { self.reply_consumer(outlet, &consume)? } else { self.queue_or_last(consume.queue)? };
-        let priority = consumer_priority(&consume.arguments)?;
+        let priority = integer(&consume.arguments, PRIORITY).unwrap_or(0);
+        let priority = i32::try_from(priority).unwrap_or(if priority < 0 { i32::MIN } else { i32::MAX });
+        let timeout_ms =
+            integer(&consume.arguments, TIMEOUT).filter(|timeout_ms| *timeout_ms > 0).map(i64::cast_unsigned);
         let subscription = outlet.next_subscription(self.number);
         let tag = if consume.consumer_tag.is_empty() { outlet.next_consumer_tag() } else { consume.consumer_tag };
         let answer = Answer::Consuming { subscription, tag: tag.clone(), no_wait: consume.no_wait };
         let ticket = self.call(outlet, basic::Consume::ID, answer)?;
         let (no_ack, prefetch) = (consume.no_ack, self.consumer_prefetch);
-        let consumer = Consumer { tag: tag.clone(), no_ack, prefetch, stage: Stage::Consuming, gets_replies };
+        let consumer = Consumer {
+            tag: tag.clone(),
+            no_ack,
+            prefetch,
+            stage: Stage::Consuming,
+            gets_replies,
+            queue: Bytes::copy_from_slice(&name),
+            exclusive: consume.exclusive,
+            priority,
+            timeout_ms,
+        };
         let settlement = if no_ack {
             Settlement::HandOff
         } else {
@@ -96,6 +134,7 @@ impl Channel {
             retained: RetainedDelivery::Skip,
             on_loss: Outcome::Modified,
             label: tag,
+            arguments: consume.arguments,
         })));
         Ok(())
     }
@@ -154,6 +193,37 @@ impl Channel {
         self.forget_consumer(outlet, subscription);
     }
 
+    /// The consumers that have held a delivery for longer than they said they would. Notes when to look again for the others.
+    pub(crate) fn overdue(&self, outlet: &mut Outlet, now: Timestamp) -> BTreeSet<SubscriptionId> {
+        let mut overdue = BTreeSet::new();
+        for delivery in self.unacked.iter() {
+            let timeout_ms =
+                delivery.subscription.and_then(|subscription| self.consumers.get(&subscription)?.timeout_ms);
+            match timeout_ms.map(|timeout_ms| delivery.sent_at.plus_ms(timeout_ms)) {
+                Some(until) if until <= now => overdue.extend(delivery.subscription),
+                Some(until) => outlet.look_at_consumers(until),
+                None => {}
+            }
+        }
+        overdue
+    }
+
+    /// Cancels a consumer that has held a delivery for too long. What it holds goes back and does not count as failed; late
+    /// acknowledgements change nothing. A client that cannot be told loses its channel, as in RabbitMQ.
+    pub(crate) fn end_overdue(&mut self, outlet: &mut Outlet, subscription: SubscriptionId) -> Result<(), Exception> {
+        if self.consumers.get(&subscription).is_none_or(|consumer| consumer.stage != Stage::Consuming) {
+            return Ok(());
+        }
+        self.consumer_ended(outlet, subscription);
+        let unacked = UnackedOnEnd::Settle(Outcome::Released);
+        outlet.request(Request::Unsubscribe { ticket: None, subscription, unacked });
+        if outlet.peer.cancel_notify {
+            return Ok(());
+        }
+        let text = format!("delivery acknowledgement on channel {} timed out", self.number);
+        Err(Exception::new(ReplyCode::PreconditionFailed, text))
+    }
+
     /// Tells the client of consumers that ended while it waited for another answer.
     pub(super) fn tell_ended(&mut self, outlet: &mut Outlet) {
         let ended = self.consumers.iter().filter(|(_, consumer)| consumer.stage == Stage::Ended);
@@ -186,15 +256,8 @@ impl Channel {
     }
 }
 
-/// The `x-priority` argument; 0 without.
-fn consumer_priority(arguments: &Headers) -> Result<i32, Exception> {
-    match arguments.iter().find(|(name, _)| name.as_ref() == b"x-priority") {
-        None => Ok(0),
-        Some((_, HeaderValue::Integer(priority))) => {
-            Ok(i32::try_from(*priority).unwrap_or(if *priority < 0 { i32::MIN } else { i32::MAX }))
-        }
-        Some(_) => {
-            Err(Exception::new(ReplyCode::PreconditionFailed, "invalid arg 'x-priority': an integer is expected"))
-        }
-    }
+/// An argument that is an integer. The broker refuses the consumer if it is something else.
+fn integer(arguments: &Headers, name: &str) -> Option<i64> {
+    let (_, HeaderValue::Integer(number)) = arguments.iter().find(|(given, _)| given == name)? else { return None };
+    Some(*number)
 }

@@ -4,7 +4,7 @@
 //! consumers only; so each of them is asked for no more than the channel's limit, and what comes beyond it waits here, in
 //! order, until acks make room.
 
-use braid_types::{Delivery, Outcome, Timestamp};
+use braid_types::{Act, Delivery, Outcome, Timestamp};
 
 use super::{Channel, unacked::UnackedDelivery};
 use crate::{
@@ -57,13 +57,18 @@ impl Channel {
             return;
         };
         outlet.tally.written += u64::from(delivery.key.is_none());
+        outlet.activity.count(if consumer.no_ack { Act::DeliveredAutoAck } else { Act::DeliveredManualAck }, 1);
+        outlet.activity.count(Act::Redelivered, delivery.redelivered.into());
         self.last_delivery_tag += 1;
         let envelope = Envelope::Deliver { consumer_tag: &consumer.tag, delivery_tag: self.last_delivery_tag };
         outgoing.write(&envelope, self.number, outlet.frame_bytes_max, &mut outlet.transmit);
         if consumer.no_ack {
             outlet.settle(delivery.key, Outcome::Accepted);
         } else {
-            let entry = UnackedDelivery { key: delivery.key, subscription: Some(delivery.subscription) };
+            let entry = UnackedDelivery { key: delivery.key, subscription: Some(delivery.subscription), sent_at: now };
+            if let Some(timeout_ms) = consumer.timeout_ms {
+                outlet.look_at_consumers(now.plus_ms(timeout_ms));
+            }
             self.unacked.push(self.last_delivery_tag, entry);
         }
     }

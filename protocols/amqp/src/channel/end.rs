@@ -10,7 +10,7 @@ impl Channel {
     /// Ends all that the channel has with the broker. Unacked deliveries are Modified, as a channel's death counts as a
     /// failed try; those that were not sent yet are Released.
     ///
-    /// With `answer`, the end of the last consumer is waited for; false if there was none to wait for.
+    /// With `answer`, the broker says when that is done; false if there is nothing to wait for.
     pub(crate) fn end(&mut self, outlet: &mut Outlet, answer: Option<&Answer>) -> bool {
         self.flush_confirms(outlet);
         self.forget_transaction(outlet);
@@ -21,46 +21,31 @@ impl Channel {
         self.tags.clear();
         self.reply_name = None;
         self.release_waiting(outlet);
-        let (number, incarnation) = (self.number, self.incarnation);
-        let consumers = core::mem::take(&mut self.consumers);
-        self.unacked.take_all(|_, entry| {
-            // The others go with their consumer.
-            let consumer = entry.subscription.and_then(|subscription| consumers.get(&subscription));
-            if consumer.is_none_or(|consumer| consumer.is_cancelling()) {
-                outlet.settle(entry.key, Outcome::Modified);
-            }
+        let mut consumers = core::mem::take(&mut self.consumers);
+        consumers.retain(|subscription, consumer| {
+            outlet.subscriptions.remove(subscription);
+            !consumer.is_cancelling()
         });
-        let last = consumers.iter().rev().find(|(_, consumer)| !consumer.is_cancelling()).map(|(last, _)| *last);
-        let has_unsynced = core::mem::take(&mut self.has_unsynced) || self.syncs > 0;
-        let mut waits = false;
-        for (subscription, consumer) in consumers {
-            outlet.subscriptions.remove(&subscription);
-            if consumer.is_cancelling() {
-                continue;
-            }
-            let ticket = answer.filter(|_| last == Some(subscription)).and_then(|answer| {
-                let method = channel::Close::ID;
-                let pending =
-                    crate::connection::Pending { channel: number, incarnation, method, answer: answer.clone() };
-                outlet.call(pending).ok()
+        // What was settled before must be gone for good (promise P7).
+        let must_wait = core::mem::take(&mut self.has_unsynced) || self.syncs > 0 || !consumers.is_empty();
+        let ticket =
+            answer.filter(|_| must_wait).and_then(|answer| self.call(outlet, channel::Close::ID, answer.clone()).ok());
+        let mut unacked = core::mem::take(&mut self.unacked);
+        let holds_all = |only: &_| consumers.len() == 1 && unacked.iter().all(|held| held.subscription == Some(*only));
+        if let Some(subscription) = consumers.keys().next().copied().filter(holds_all) {
+            outlet.request(Request::Unsubscribe {
+                ticket,
+                subscription,
+                unacked: UnackedOnEnd::Settle(Outcome::Modified),
             });
-            waits |= ticket.is_some();
-            let unacked = UnackedOnEnd::Settle(Outcome::Modified);
-            outlet.request(Request::Unsubscribe { ticket, subscription, unacked });
+            return ticket.is_some();
         }
-        if !waits
-            && has_unsynced
-            && let Some(answer) = answer.cloned()
-        {
-            // No consumer to wait for, but what it settled must be gone for good (promise P7).
-            let pending =
-                crate::connection::Pending { channel: number, incarnation, method: channel::Close::ID, answer };
-            if let Ok(ticket) = outlet.call(pending) {
-                outlet.request(Request::Sync { ticket });
-                waits = true;
-            }
+        // All consumers stop before anything goes back: otherwise one of them would be handed what another held.
+        for subscription in consumers.into_keys() {
+            outlet.request(Request::Unsubscribe { ticket: None, subscription, unacked: UnackedOnEnd::Keep });
         }
-        waits
+        unacked.take_all(|_, held| outlet.settle(held.key, Outcome::Modified));
+        ticket.inspect(|ticket| outlet.request(Request::Sync { ticket: *ticket })).is_some()
     }
 
     /// Gives back what waits for the channel's prefetch: it was never sent.

@@ -1,6 +1,6 @@
 //! `basic.get`: one message at a time.
 
-use braid_types::{Delivery, Outcome, Request, Settlement, Timestamp};
+use braid_types::{Act, Delivery, Outcome, Request, Settlement, Timestamp};
 use bytes::Bytes;
 
 use super::{Channel, unacked::UnackedDelivery};
@@ -30,6 +30,7 @@ impl Channel {
         remaining: u64,
     ) {
         let Some(delivery) = delivery else {
+            outlet.activity.count(Act::GotEmpty, 1);
             outlet.send(self.number, &basic::GetEmpty { reserved_1: Bytes::new() });
             return;
         };
@@ -41,6 +42,8 @@ impl Channel {
             return;
         };
         outlet.tally.written += u64::from(delivery.key.is_none());
+        outlet.activity.count(if no_ack { Act::GotAutoAck } else { Act::GotManualAck }, 1);
+        outlet.activity.count(Act::Redelivered, delivery.redelivered.into());
         self.last_delivery_tag += 1;
         let message_count = u32::try_from(remaining).unwrap_or(u32::MAX);
         let envelope = Envelope::GetOk { delivery_tag: self.last_delivery_tag, message_count };
@@ -48,7 +51,8 @@ impl Channel {
         if no_ack {
             outlet.settle(delivery.key, Outcome::Accepted);
         } else {
-            self.unacked.push(self.last_delivery_tag, UnackedDelivery { key: delivery.key, subscription: None });
+            self.unacked
+                .push(self.last_delivery_tag, UnackedDelivery { key: delivery.key, subscription: None, sent_at: now });
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use alloc::{format, string::String, sync::Arc};
 
-use braid_types::{Message, Protocol, Publish, Refusal, Request, Timestamp, limits::BODY_BYTES_MAX};
+use braid_types::{Act, Message, Protocol, Publish, Refusal, Request, Timestamp, limits::BODY_BYTES_MAX};
 use bytes::{Bytes, BytesMut};
 
 use super::{
@@ -127,6 +127,7 @@ impl Channel {
             Some(confirms) => Some(publish_ticket(self.number, self.incarnation, confirms.begin()?)),
             None => None,
         };
+        outlet.activity.count(Act::PublishedForConfirm, ticket.is_some().into());
         let message = Arc::new(Message {
             origin: Protocol::Amqp,
             exchange: publishing.exchange,
@@ -160,6 +161,7 @@ impl Channel {
         if let Some(refusal) = refusal {
             return Err(Exception::from(refusal).about(basic::Publish::ID));
         }
+        outlet.activity.count(Act::Returned, 1);
         let code = ReplyCode::NoRoute;
         let envelope = Envelope::Return { reply_code: code.number(), reply_text: code.name().as_bytes() };
         Outgoing::of_message(message).write(&envelope, self.number, outlet.frame_bytes_max, &mut outlet.transmit);

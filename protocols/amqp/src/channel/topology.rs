@@ -2,7 +2,7 @@
 
 use alloc::{boxed::Box, format, string::String};
 
-use braid_types::{Bind, BindTarget, DeclareExchange, DeclareGroup, Request};
+use braid_types::{Act, Bind, BindTarget, DeclareExchange, DeclareGroup, Request};
 use bytes::Bytes;
 
 use super::{Channel, direct_reply::is_direct};
@@ -22,7 +22,7 @@ impl Channel {
         let ticket = self.call(outlet, exchange::Declare::ID, answer)?;
         outlet.request(Request::DeclareExchange(Box::new(DeclareExchange {
             ticket,
-            name: declare.exchange,
+            name: one_line(declare.exchange),
             kind: declare.kind,
             passive: declare.passive,
             durable: declare.durable,
@@ -35,12 +35,13 @@ impl Channel {
 
     pub(super) fn delete_exchange(&mut self, outlet: &mut Outlet, delete: exchange::Delete) -> Result<(), Exception> {
         let ticket = self.call(outlet, exchange::Delete::ID, reply(exchange::DeleteOk::ID, delete.no_wait))?;
-        let (name, if_unused) = (delete.exchange, delete.if_unused);
+        let (name, if_unused) = (one_line(delete.exchange), delete.if_unused);
         outlet.request(Request::DeleteExchange { ticket, name, if_unused });
         Ok(())
     }
 
-    pub(super) fn declare_queue(&mut self, outlet: &mut Outlet, declare: queue::Declare) -> Result<(), Exception> {
+    pub(super) fn declare_queue(&mut self, outlet: &mut Outlet, mut declare: queue::Declare) -> Result<(), Exception> {
+        declare.queue = one_line(declare.queue);
         if declare.queue.is_empty() && declare.passive {
             let vhost = String::from_utf8_lossy(&outlet.vhost);
             return Err(Exception::new(ReplyCode::NotFound, format!("no queue '' in vhost '{vhost}'")));
@@ -49,6 +50,7 @@ impl Channel {
             self.declare_direct(outlet, declare);
             return Ok(());
         }
+        outlet.activity.count(Act::QueueDeclared, (!declare.passive).into());
         let is_server_named = declare.queue.is_empty();
         let answer = Answer::Declared { no_wait: declare.no_wait, is_server_named };
         let ticket = self.call(outlet, queue::Declare::ID, answer)?;
@@ -85,25 +87,25 @@ impl Channel {
 
     pub(super) fn bind_queue(&mut self, outlet: &mut Outlet, bind: queue::Bind) -> Result<(), Exception> {
         let key = self.key_or_last(&bind.queue, bind.routing_key)?;
-        let target = BindTarget::Group(self.queue_or_last(bind.queue)?);
+        let target = BindTarget::Group(self.queue_or_last(one_line(bind.queue))?);
         let ticket = self.call(outlet, queue::Bind::ID, reply(queue::BindOk::ID, bind.no_wait))?;
-        let (exchange, arguments) = (bind.exchange, bind.arguments);
+        let (exchange, arguments) = (one_line(bind.exchange), bind.arguments);
         outlet.request(Request::Bind(Box::new(Bind { ticket, target, exchange, key, arguments })));
         Ok(())
     }
 
     pub(super) fn unbind_queue(&mut self, outlet: &mut Outlet, unbind: queue::Unbind) -> Result<(), Exception> {
         let key = self.key_or_last(&unbind.queue, unbind.routing_key)?;
-        let target = BindTarget::Group(self.queue_or_last(unbind.queue)?);
+        let target = BindTarget::Group(self.queue_or_last(one_line(unbind.queue))?);
         let ticket = self.call(outlet, queue::Unbind::ID, reply(queue::UnbindOk::ID, false))?;
-        let (exchange, arguments) = (unbind.exchange, unbind.arguments);
+        let (exchange, arguments) = (one_line(unbind.exchange), unbind.arguments);
         outlet.request(Request::Unbind(Box::new(Bind { ticket, target, exchange, key, arguments })));
         Ok(())
     }
 
     pub(super) fn bind_exchange(&mut self, outlet: &mut Outlet, bind: exchange::Bind) -> Result<(), Exception> {
         let ticket = self.call(outlet, exchange::Bind::ID, reply(exchange::BindOk::ID, bind.no_wait))?;
-        let (target, exchange) = (BindTarget::Exchange(bind.destination), bind.source);
+        let (target, exchange) = (BindTarget::Exchange(one_line(bind.destination)), one_line(bind.source));
         let (key, arguments) = (bind.routing_key, bind.arguments);
         outlet.request(Request::Bind(Box::new(Bind { ticket, target, exchange, key, arguments })));
         Ok(())
@@ -111,7 +113,7 @@ impl Channel {
 
     pub(super) fn unbind_exchange(&mut self, outlet: &mut Outlet, unbind: exchange::Unbind) -> Result<(), Exception> {
         let ticket = self.call(outlet, exchange::Unbind::ID, reply(exchange::UnbindOk::ID, unbind.no_wait))?;
-        let (target, exchange) = (BindTarget::Exchange(unbind.destination), unbind.source);
+        let (target, exchange) = (BindTarget::Exchange(one_line(unbind.destination)), one_line(unbind.source));
         let (key, arguments) = (unbind.routing_key, unbind.arguments);
         outlet.request(Request::Unbind(Box::new(Bind { ticket, target, exchange, key, arguments })));
         Ok(())
@@ -125,7 +127,7 @@ impl Channel {
     }
 
     pub(super) fn delete_queue(&mut self, outlet: &mut Outlet, delete: queue::Delete) -> Result<(), Exception> {
-        let name = self.queue_or_last(delete.queue)?;
+        let name = self.queue_or_last(one_line(delete.queue))?;
         let ticket = self.call(outlet, queue::Delete::ID, removed(queue::DeleteOk::ID, delete.no_wait))?;
         let (if_unused, if_empty) = (delete.if_unused, delete.if_empty);
         self.deletes += u16::from(!delete.no_wait);
@@ -157,6 +159,12 @@ impl Channel {
     fn key_or_last(&self, queue: &Bytes, key: Bytes) -> Result<Bytes, Exception> {
         if queue.is_empty() && key.is_empty() { self.queue_or_last(key) } else { Ok(key) }
     }
+}
+
+/// A name without its line ends, which RabbitMQ takes out of what is declared, bound and deleted.
+fn one_line(name: Bytes) -> Bytes {
+    let is_kept = |byte: &u8| !matches!(byte, b'\r' | b'\n');
+    if name.iter().all(is_kept) { name } else { name.into_iter().filter(is_kept).collect() }
 }
 
 const fn reply(method: MethodId, no_wait: bool) -> Answer {

@@ -55,6 +55,11 @@ impl Transaction {
         self.open_of_consumers
     }
 
+    /// Publishes and settles that wait for the commit.
+    pub(super) fn uncommitted(&self) -> (usize, usize) {
+        (self.publishes.len(), self.settles.len())
+    }
+
     pub(super) const fn is_committing(&self) -> bool {
         !matches!(self.stage, Stage::Open)
     }

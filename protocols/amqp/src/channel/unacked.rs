@@ -5,7 +5,7 @@
 
 use alloc::collections::VecDeque;
 
-use braid_types::{DeliveryKey, SubscriptionId};
+use braid_types::{DeliveryKey, SubscriptionId, Timestamp};
 
 /// Settled entries beyond the open ones that are tolerated before they are cleared out.
 const SETTLED_SLACK: usize = 64;
@@ -17,6 +17,7 @@ pub(super) struct UnackedDelivery {
     pub(super) key: Option<DeliveryKey>,
     /// The consumer that it went to; `None` for a get.
     pub(super) subscription: Option<SubscriptionId>,
+    pub(super) sent_at: Timestamp,
 }
 
 /// The table.
@@ -32,6 +33,11 @@ impl Unacked {
     /// Open deliveries that went to consumers: what the channel's prefetch counts.
     pub(super) const fn open_of_consumers(&self) -> usize {
         self.open_of_consumers
+    }
+
+    /// The open deliveries, oldest first.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &UnackedDelivery> {
+        self.slots.iter().filter_map(|(_, slot)| slot.as_ref())
     }
 
     /// Adds a delivery. `tag` is higher than all before.
@@ -112,7 +118,11 @@ mod tests {
     use super::*;
 
     fn entry(delivery: u64) -> UnackedDelivery {
-        UnackedDelivery { key: Some(DeliveryKey { attachment: 1, delivery }), subscription: Some(SubscriptionId(1)) }
+        UnackedDelivery {
+            key: Some(DeliveryKey { attachment: 1, delivery }),
+            subscription: Some(SubscriptionId(1)),
+            sent_at: Timestamp(0),
+        }
     }
 
     #[test]

@@ -37,6 +37,7 @@ impl Connection {
                     channel.consumer_ended(&mut self.outlet, subscription);
                 }
             }
+            Event::Overdue { subscription } => self.end_overdue(now, subscription),
             Event::Authenticated { ticket, result } => {
                 if self.outlet.take_pending(ticket).is_some() {
                     self.authenticated(now, result);

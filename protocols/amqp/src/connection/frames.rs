@@ -2,7 +2,7 @@
 
 use alloc::format;
 
-use braid_types::{Request, Timestamp};
+use braid_types::{Act, Request, Timestamp};
 use bytes::BytesMut;
 
 use super::{Connection, Phase};
@@ -163,6 +163,8 @@ impl Connection {
         }
         let incarnation = self.next_incarnation();
         self.channels.insert(frame.channel, Channel::new(frame.channel, incarnation));
+        self.counted_channels += 1;
+        self.outlet.activity.count(Act::ChannelOpened, 1);
         self.outlet.send(frame.channel, &channel::OpenOk::default());
         Ok(())
     }

@@ -18,6 +18,9 @@ use crate::{
     method::{Method, MethodId, connection},
 };
 
+/// Clients of AMQP 0-9 are served as those of 0-9-1, as RabbitMQ does.
+const HEADER_OF_0_9: &[u8] = b"AMQP\x01\x01\x00\x09";
+
 /// What this server can do beyond the specification.
 const CAPABILITIES: [&str; 9] = [
     "publisher_confirms",
@@ -35,7 +38,7 @@ impl Connection {
     /// True once the header is there and good.
     pub(super) fn take_protocol_header(&mut self, input: &mut BytesMut) -> bool {
         let seen = input.get(..PROTOCOL_HEADER.len()).unwrap_or(input);
-        if !PROTOCOL_HEADER.starts_with(seen) {
+        if !PROTOCOL_HEADER.starts_with(seen) && !HEADER_OF_0_9.starts_with(seen) {
             self.outlet.transmit.buffer().extend_from_slice(&PROTOCOL_HEADER);
             self.phase = Phase::Closed;
             input.clear();

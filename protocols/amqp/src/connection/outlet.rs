@@ -8,7 +8,7 @@ use alloc::{
     vec::Vec,
 };
 
-use braid_types::{DeliveryKey, Outcome, Request, SubscriptionId, Tally, Ticket, Transmit};
+use braid_types::{Act, Activity, DeliveryKey, Outcome, Request, SubscriptionId, Tally, Ticket, Timestamp, Transmit};
 use bytes::{Bytes, BytesMut};
 
 use crate::{
@@ -87,6 +87,9 @@ pub(crate) struct Outlet {
     /// For header blocks in the making.
     pub(crate) scratch: BytesMut,
     pub(crate) tally: Tally,
+    pub(crate) activity: Activity,
+    /// No consumer with a timeout of its own is overdue before this.
+    pub(crate) patient_until: Option<Timestamp>,
     /// Bytes of bodies whose rest is due, on all channels.
     pub(crate) unfinished_bytes: usize,
     /// Bytes of publishes that wait for a commit, on all channels.
@@ -112,6 +115,8 @@ impl Outlet {
             unflushed: Vec::new(),
             scratch: BytesMut::new(),
             tally: Tally::default(),
+            activity: Activity::default(),
+            patient_until: None,
             unfinished_bytes: 0,
             uncommitted_bytes: 0,
             pending: BTreeMap::new(),
@@ -119,6 +124,11 @@ impl Outlet {
             last_subscription: 0,
             last_tag: 0,
         }
+    }
+
+    /// A consumer may be overdue at `time`.
+    pub(crate) fn look_at_consumers(&mut self, time: Timestamp) {
+        self.patient_until = Some(self.patient_until.map_or(time, |until| until.min(time)));
     }
 
     /// A ticket for a call.
@@ -189,6 +199,7 @@ impl Outlet {
     /// Ends a delivery, unless it was settled when it was handed off.
     pub(crate) fn settle(&mut self, key: Option<DeliveryKey>, outcome: Outcome) {
         if let Some(key) = key {
+            self.activity.count(Act::Acknowledged, (outcome == Outcome::Accepted).into());
             self.request(Request::Settle { key, outcome });
         }
     }

@@ -1,8 +1,10 @@
-//! Deadlines: the handshake, closes, and heartbeats both ways (AMQP 0-9-1, 4.2.7).
+//! Deadlines: the handshake, closes, consumers that take too long, and heartbeats both ways (AMQP 0-9-1, 4.2.7).
 //!
 //! A heartbeat goes out when nothing else went out for half an interval; the connection ends when nothing came in for two.
 
-use braid_types::Timestamp;
+use alloc::vec::Vec;
+
+use braid_types::{SubscriptionId, Timestamp};
 
 use super::{Connection, Phase};
 use crate::codec::write_heartbeat;
@@ -12,7 +14,7 @@ const MISSED_HEARTBEATS_MAX: u64 = 2;
 
 impl Connection {
     pub(super) fn next_timer(&self) -> Option<Timestamp> {
-        let mut next = self.deadline;
+        let mut next = self.deadline.into_iter().chain(self.outlet.patient_until).min();
         if self.has_heartbeats() {
             let beat = self.beat_at().min(self.dead_at());
             next = Some(next.map_or(beat, |deadline| deadline.min(beat)));
@@ -29,6 +31,12 @@ impl Connection {
             }
             return;
         }
+        if self.outlet.patient_until.take_if(|until| *until <= now).is_some() {
+            let overdue = self.channels.values().flat_map(|channel| channel.overdue(&mut self.outlet, now));
+            for subscription in overdue.collect::<Vec<_>>() {
+                self.end_overdue(now, subscription);
+            }
+        }
         if !self.has_heartbeats() {
             return;
         }
@@ -37,6 +45,16 @@ impl Connection {
         } else if self.beat_at() <= now {
             write_heartbeat(self.outlet.transmit.buffer());
             self.last_sent = now;
+        }
+    }
+
+    /// A consumer has held a delivery for too long.
+    pub(super) fn end_overdue(&mut self, now: Timestamp, subscription: SubscriptionId) {
+        if let Some(&number) = self.outlet.subscriptions.get(&subscription)
+            && let Some(channel) = self.channels.get_mut(&number)
+            && let Err(exception) = channel.end_overdue(&mut self.outlet, subscription)
+        {
+            self.raise(now, number, &exception);
         }
     }
 

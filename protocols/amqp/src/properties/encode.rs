@@ -35,9 +35,6 @@ const REPLY_CORRELATION_PREFIX: &[u8] = b"amq.reply/";
 /// Header that carries a correlation id which is not text of up to 255 bytes.
 pub(super) const CORRELATION_HEADER: &[u8] = b"x-correlation-id";
 
-/// Header with the number of failed tries.
-const DELIVERY_COUNT_HEADER: &[u8] = b"x-delivery-count";
-
 /// Appends the header block for `properties`; the expiration is what is left of it at `now`.
 ///
 /// # Errors
@@ -84,12 +81,12 @@ pub fn encode(properties: &Properties, now: Timestamp, out: &mut BytesMut) -> Re
     Ok(())
 }
 
-/// Appends `block` with the header `x-delivery-count` set to `count`; all else stays byte for byte.
+/// Appends `block` with the header `name` set to `number`; all else stays byte for byte.
 ///
 /// # Errors
 /// `block` cannot be read.
-pub fn with_delivery_count(block: &[u8], count: u32, out: &mut BytesMut) -> Result<(), DecodeError> {
-    change_headers(block, DELIVERY_COUNT_HEADER, Some(&HeaderValue::Integer(count.into())), out)
+pub fn with_number(block: &[u8], name: &[u8], number: i64, out: &mut BytesMut) -> Result<(), DecodeError> {
+    change_headers(block, name, Some(&HeaderValue::Integer(number)), out)
 }
 
 /// `block`, which has no delivery mode, with this one; all else stays byte for byte.
@@ -265,25 +262,25 @@ mod tests {
     #[test]
     fn a_delivery_count_replaces_an_old_one_and_keeps_the_rest() {
         let headers = vec![
-            (Bytes::from_static(DELIVERY_COUNT_HEADER), HeaderValue::Integer(9)),
+            (Bytes::from_static(b"x-delivery-count"), HeaderValue::Integer(9)),
             (Bytes::from_static(b"k"), HeaderValue::Boolean(true)),
         ];
         let mut block = BytesMut::new();
         let properties = Properties { headers, priority: Some(4), ..Properties::default() };
         encode(&properties, Timestamp(0), &mut block).unwrap();
         let mut out = BytesMut::new();
-        with_delivery_count(&block, 2, &mut out).unwrap();
+        with_number(&block, b"x-delivery-count", 2, &mut out).unwrap();
         let out = out.freeze();
         let view = View::parse(&out).unwrap();
         assert_eq!(view.priority, Some(4));
         let table = crate::field_table::decode(view.headers.unwrap(), &out).unwrap();
         let expected = vec![
             (Bytes::from_static(b"k"), HeaderValue::Boolean(true)),
-            (Bytes::from_static(DELIVERY_COUNT_HEADER), HeaderValue::Integer(2)),
+            (Bytes::from_static(b"x-delivery-count"), HeaderValue::Integer(2)),
         ];
         assert_eq!(table, expected);
         let mut bare = BytesMut::new();
-        with_delivery_count(&[0, 0], 1, &mut bare).unwrap();
+        with_number(&[0, 0], b"x-delivery-count", 1, &mut bare).unwrap();
         assert!(View::parse(&bare).unwrap().headers.is_some());
     }
 

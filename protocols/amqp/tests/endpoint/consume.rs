@@ -109,16 +109,6 @@ fn a_refused_consumer_is_forgotten_with_its_channel() {
 }
 
 #[test]
-fn a_bad_priority_argument_is_refused() {
-    golden(|driver| {
-        start(driver);
-        let arguments: Headers = vec![(text("x-priority"), HeaderValue::Text(text("high")))];
-        driver.send_method(1, &basic::Consume { arguments, ..consume("c") });
-        driver.expect_channel_close(1, 406);
-    });
-}
-
-#[test]
 fn cancel_keeps_what_is_unacked() {
     golden(|driver| {
         start(driver);

@@ -21,7 +21,8 @@ fn an_amqp_message_is_passed_on_verbatim_until_it_was_returned() {
         let subscription = driver.consume(1, &basic::Consume { queue: text("q"), ..Default::default() });
         let message = Message { header: Bytes::from_static(BLOCK), ..message("x", "k", b"body") };
         let first = delivery(subscription, 0, message.clone());
-        let again = Delivery { delivery_count: 3, redelivered: true, ..delivery(subscription, 1, message) };
+        let again =
+            Delivery { delivery_count: 3, acquired_count: 4, redelivered: true, ..delivery(subscription, 1, message) };
         driver.events([Event::Deliver(first), Event::Deliver(again)]);
         let (_, header, body) = driver.expect_delivery(1);
         assert_eq!((header.as_ref(), body.as_ref()), (BLOCK, &b"body"[..]));

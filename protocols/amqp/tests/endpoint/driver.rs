@@ -385,6 +385,7 @@ pub fn delivery(subscription: SubscriptionId, number: u64, message: Message) -> 
         redelivered: false,
         retained: false,
         delivery_count: 0,
+        acquired_count: 0,
     }
 }
 

@@ -5,8 +5,6 @@ use braid_types::{CloseReason, Completion, Endpoint, Event, Outcome, Request, Su
 
 use crate::driver::{Driver, deliver, delivery, golden, message, settled, text, ticket_of};
 
-const MODIFIED: UnackedOnEnd = UnackedOnEnd::Settle(Outcome::Modified);
-
 /// A channel with a consumer that holds 1, a cancelled one that holds 2, and a get that holds 3.
 fn start(driver: &mut Driver) -> SubscriptionId {
     driver.open();
@@ -26,14 +24,14 @@ fn start(driver: &mut Driver) -> SubscriptionId {
     live
 }
 
-fn expect_given_back(driver: &mut Driver, live: SubscriptionId) -> Request {
-    assert_eq!(settled(driver), (2, Outcome::Modified));
-    assert_eq!(settled(driver), (3, Outcome::Modified));
+/// The consumer stops first, or it would be handed what the others give back.
+fn expect_given_back(driver: &mut Driver, live: SubscriptionId) {
     let request = driver.request();
     let Request::Unsubscribe { subscription, unacked, .. } = &request else { panic!("{request:?}") };
-    assert_eq!((*subscription, *unacked), (live, MODIFIED));
-    driver.expect_no_request();
-    request
+    assert_eq!((*subscription, *unacked), (live, UnackedOnEnd::Keep));
+    for held in 1..=3 {
+        assert_eq!(settled(driver), (held, Outcome::Modified));
+    }
 }
 
 #[test]
@@ -41,10 +39,11 @@ fn a_closed_channel_gives_back_what_it_holds_before_it_says_so() {
     golden(|driver| {
         let live = start(driver);
         driver.send_method(1, &channel::Close::default());
-        let request = expect_given_back(driver, live);
+        expect_given_back(driver, live);
+        let request = driver.request();
         driver.expect_silence();
         let ticket = ticket_of(&request).unwrap();
-        driver.event(Event::Completed { ticket, result: Ok(Completion::Unsubscribed { existed: true }) });
+        driver.event(Event::Completed { ticket, result: Ok(Completion::Done) });
         driver.expect::<channel::CloseOk>(1);
         deliver(driver, live, [9]);
         assert_eq!(settled(driver), (9, Outcome::Released));
@@ -58,8 +57,8 @@ fn a_fault_gives_back_likewise() {
         let live = start(driver);
         driver.send_method(1, &basic::Ack { delivery_tag: 99, multiple: false });
         driver.expect_channel_close(1, 406);
-        let request = expect_given_back(driver, live);
-        assert_eq!(ticket_of(&request), None);
+        expect_given_back(driver, live);
+        driver.expect_no_request();
     });
 }
 
@@ -85,11 +84,12 @@ fn a_closed_connection_gives_back_before_it_says_so() {
     golden(|driver| {
         let live = start(driver);
         driver.send_method(0, &connection::Close::default());
-        let request = expect_given_back(driver, live);
+        expect_given_back(driver, live);
+        let request = driver.request();
         driver.expect_silence();
         assert!(!driver.connection.is_closing());
         let ticket = ticket_of(&request).unwrap();
-        driver.event(Event::Completed { ticket, result: Ok(Completion::Unsubscribed { existed: true }) });
+        driver.event(Event::Completed { ticket, result: Ok(Completion::Done) });
         driver.expect::<connection::CloseOk>(0);
         assert!(driver.connection.is_closing());
     });

@@ -246,7 +246,7 @@ fn channels_are_counted_and_named_once() {
         driver.open();
         driver.open_channel(1);
         driver.send_method(1, &channel::Open::default());
-        assert_eq!(driver.expect_close(503).reply_text, "COMMAND_INVALID - second 'channel.open' seen");
+        assert_eq!(driver.expect_close(504).reply_text, "CHANNEL_ERROR - second 'channel.open' seen");
     });
 }
 

@@ -102,8 +102,8 @@ fn what_was_not_sent_goes_back_uncounted() {
         driver.expect::<basic::CancelOk>(1);
         driver.send_method(1, &channel::Close::default());
         assert_eq!(settled(driver), (3, Outcome::Released));
-        assert_eq!(settled(driver), (1, Outcome::Modified));
         assert!(matches!(driver.request(), Request::Unsubscribe { subscription, .. } if subscription == b));
+        assert_eq!(settled(driver), (1, Outcome::Modified));
     });
 }
 

@@ -148,6 +148,7 @@ impl Connection {
         let qos = subscription.options.qos();
         let window = u32::from(self.client.window);
         let request = SubscribeRequest {
+            arguments: braid_types::Headers::new(),
             ticket,
             subscription: id,
             source: subscription.source(),

@@ -296,5 +296,6 @@ pub(crate) fn delivery(subscription: SubscriptionId, key: Option<u64>, message: 
         redelivered: false,
         retained: false,
         delivery_count: 0,
+        acquired_count: 0,
     }
 }

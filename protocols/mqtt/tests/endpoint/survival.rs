@@ -49,6 +49,7 @@ fn agree_to(driver: &mut Driver, request: Request, sent: &mut Vec<u8>) {
                     redelivered: false,
                     retained: false,
                     delivery_count: 0,
+                    acquired_count: 0,
                 };
                 sent.extend(driver.handle(Event::Deliver(delivery)));
             }

@@ -65,6 +65,7 @@ impl Connection {
             retained: RetainedDelivery::Skip,
             on_loss: Outcome::Released,
             label: sid,
+            arguments: braid_types::Headers::new(),
         })));
     }
 

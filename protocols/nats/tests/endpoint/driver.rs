@@ -207,6 +207,7 @@ pub(crate) fn delivery(subscription: u64, message: Message) -> Delivery {
         redelivered: false,
         retained: false,
         delivery_count: 0,
+        acquired_count: 0,
     }
 }
 

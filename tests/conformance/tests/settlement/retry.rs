@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use braid_conformance::{Outcome, amqp, within};
+use futures_util::StreamExt;
 use lapin::options::{BasicAckOptions, BasicNackOptions, BasicRejectOptions, QueueDeclareOptions};
 
 use crate::dead_letter::{Death, deaths};
@@ -92,10 +93,10 @@ async fn a_consumer_that_holds_a_message_for_too_long() -> Outcome {
         let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
         within("queue.declare-ok", channel.queue_declare("work".into(), passive, Default::default())).await??;
         back.reject(REQUEUE).await?;
-        let again = amqp::next(&mut slow).await?;
-        assert_eq!(body(&again), round, "the consumer goes on");
+        assert!(within("basic.cancel", slow.next()).await?.is_none(), "the consumer is cancelled");
+        let again = stage.get("work").await?;
+        assert_eq!(body(&again), round);
         again.ack(BasicAckOptions::default()).await?;
-        within("queue.declare-ok", channel.queue_declare("work".into(), passive, Default::default())).await??;
         assert_eq!(stage.ready("work").await?, 0);
         drop(slow);
         stage.restart().await?;

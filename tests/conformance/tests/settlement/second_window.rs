@@ -212,7 +212,11 @@ async fn only_what_was_sent_to_a_lost_consumer_counts_as_tried() -> Outcome {
         let rest = taken.split_off(PREFETCH);
         for (expected, delivery) in (QUICK..seen).zip(&taken) {
             assert_eq!((number(delivery)?, delivery.redelivered), (expected, true), "{kind:?}");
-            assert!(header(delivery, "x-delivery-count").is_some(), "{kind:?}: {expected} was tried");
+            assert_eq!(
+                header(delivery, "x-delivery-count").is_some(),
+                matches!(kind, Kind::Quorum),
+                "{kind:?}: {expected} was tried"
+            );
         }
         check_rest(&rest, seen, &format!("{kind:?}"))?;
     }

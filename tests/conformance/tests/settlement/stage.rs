@@ -156,6 +156,11 @@ impl Stage {
         Ok((channel, consumer))
     }
 
+    /// Asks the management API.
+    pub(crate) async fn api(&self, call: &str, body: &str) -> Result<serde_json::Value, Failure> {
+        http::api(self.broker.address(Port::Http)?, call, body).await
+    }
+
     /// The value of a metric.
     pub(crate) async fn metric(&self, name: &str) -> Result<u64, Failure> {
         let page = http::get(self.broker.address(Port::Http)?, "/metrics").await?.body;

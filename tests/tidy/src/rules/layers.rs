@@ -78,6 +78,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         ],
     ),
     ("braid-bench", &[]),
+    ("braid-fuzz", &["braid-amqp", "braid-types"]),
 ];
 
 fn check(tree: &Tree) -> Vec<Finding> {

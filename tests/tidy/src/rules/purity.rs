@@ -18,7 +18,7 @@ const PURE: &[&str] = &[
 
 /// Third-party crates that a pure one may use: each is `no_std` (without its default features) and does no IO.
 const ALLOWED_DEPENDENCIES: &[&str] =
-    &["base64", "bytes", "hashbrown", "itoa", "memchr", "serde", "serde_json", "smallvec", "thiserror"];
+    &["base64", "bytes", "fancy-regex", "hashbrown", "itoa", "memchr", "serde", "serde_json", "smallvec", "thiserror"];
 
 fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();

@@ -12,7 +12,7 @@ use crate::{Answer, Mailbox};
 impl Groups {
     /// Tells what became of a command, now or when the disk has it.
     pub(super) fn reply(&mut self, from: &Arc<Mailbox>, answer: Answer, group: GroupId, reply: Reply) {
-        if self.withheld.keeps_answer(&answer, &reply) {
+        if self.withheld.keeps_answer(&answer, &reply, !self.effects.is_empty()) {
             let from = Arc::clone(from);
             self.withheld.keep(self.index, News::Answer { from, answer, group, reply });
         } else {

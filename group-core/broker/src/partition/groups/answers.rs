@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use braid_machine::{Refused, Reply};
+use braid_machine::{Command, Refused, Reply};
 use braid_types::{GroupId, MemberId, Ticket};
 
 use super::Groups;
 use crate::partition::bodies::Body;
 use crate::partition::round::Holder;
-use crate::{Answer, Item, Mailbox};
+use crate::{Answer, Item, Mailbox, Submission, Submitted};
 
 impl Groups {
     pub(super) fn answer(&mut self, from: &Arc<Mailbox>, answer: Answer, group: GroupId, reply: Reply) {
@@ -45,7 +45,31 @@ impl Groups {
         self.round.push(from, item);
     }
 
-    fn answer_get(&mut self, from: &Arc<Mailbox>, (ticket, attachment): (Ticket, u32), group: GroupId, reply: Reply) {
+    /// Answers a submission that is one get from an empty group, so that polling writes nothing to the log. `false`: it is
+    /// something else. All that came before it has to be applied and on the disk.
+    pub(in crate::partition) fn answer_empty_get(&mut self, submission: &Submission) -> bool {
+        let [Submitted { command: Command::Get { group, .. }, answer: Answer::Get { ticket, attachment }, .. }] =
+            submission.commands[..]
+        else {
+            return false;
+        };
+        let is_empty = self.machine.group(group).is_some_and(|group| group.has_nothing_to_get());
+        if is_empty {
+            self.round.push(&submission.from, Item::Got { ticket, attachment, taken: Ok(None) });
+        }
+        is_empty
+    }
+
+    fn answer_get(
+        &mut self,
+        from: &Arc<Mailbox>,
+        (ticket, attachment): (Ticket, u32),
+        group: GroupId,
+        mut reply: Reply,
+    ) {
+        if let Reply::Got { taken: Some(taken) } = &mut reply {
+            taken.acquired_count = self.told_acquired(taken.acquired_count);
+        }
         let mut unread = None;
         let taken = match reply {
             Reply::Got { taken: Some(taken) } => Ok(match self.bodies.get(taken.message) {

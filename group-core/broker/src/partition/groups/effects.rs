@@ -36,25 +36,40 @@ impl Groups {
                 self.push_to(receiver.connection, item);
                 self.members.forget_member(receiver.connection, member);
             }
+            Effect::MemberOverdue { receiver, group, deliveries, .. } => {
+                if self.push_to(receiver.connection, Item::Overdue { attachment: receiver.attachment }).is_some() {
+                    tracing::warn!(?group, deliveries, "a member held deliveries for too long; they went back");
+                }
+            }
             // Whoever leads sees to the rest.
             _ if self.duty == Duty::Follows => {}
             Effect::Dropped { group, message: id, reason, delivery_count, kept } => {
-                self.count_dropped(reason);
+                // A postponed message whose time has come goes on its way: it is not dropped.
+                if !kept || !self.machine.group(group).is_some_and(|group| group.settings().postpones) {
+                    self.count_dropped(reason);
+                }
                 if kept {
                     self.letters.push(Letter { group, id, reason, delivery_count });
                 }
             }
             Effect::GroupExpired { group } => self.node.note(PartitionNote::Expired(group)),
-            Effect::MemberOverdue { group, deliveries, .. } => {
-                tracing::warn!(?group, deliveries, "a member held deliveries for too long; they went back");
-            }
+
             Effect::Unused { group } => self.node.note(PartitionNote::Unused(group)),
         }
     }
 
     pub(super) fn deliver(&mut self, effect: Effect, is_synced: bool) {
-        let Effect::Deliver { receiver, group, member, delivery, message: id, redelivered, delivery_count, settled } =
-            effect
+        let Effect::Deliver {
+            receiver,
+            group,
+            member,
+            delivery,
+            message: id,
+            redelivered,
+            delivery_count,
+            acquired_count,
+            settled,
+        } = effect
         else {
             return;
         };
@@ -79,8 +94,9 @@ impl Groups {
             return self.keep_effect(effect);
         }
         self.round.count_delivered(settled);
-        let attachment = receiver.attachment;
-        let item = GroupDelivery { attachment, delivery, settled, redelivered, delivery_count, message };
+        let (attachment, acquired_count) = (receiver.attachment, self.told_acquired(acquired_count));
+        let item =
+            GroupDelivery { attachment, delivery, settled, redelivered, delivery_count, acquired_count, message };
         if is_kept {
             return self.unwritten.keep(self.index, receiver.connection, Item::Deliver(item));
         }
@@ -88,6 +104,11 @@ impl Groups {
         if let Some(place) = place.filter(|_| !is_read) {
             self.round.lacks(place, group, id, Holder { member, delivery, is_settled: settled });
         }
+    }
+
+    /// Only quorum groups tell how often a message was handed out, as in RabbitMQ.
+    pub(super) fn told_acquired(&self, count: u32) -> u32 {
+        if self.duty == Duty::All { 0 } else { count }
     }
 
     /// Somebody may have been promised to get this message exactly once. `None`: it is not read yet.

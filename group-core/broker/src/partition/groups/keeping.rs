@@ -38,6 +38,7 @@ impl Groups {
                         message,
                         redelivered,
                         delivery_count,
+                        acquired_count: 0,
                         settled,
                     },
                     true,

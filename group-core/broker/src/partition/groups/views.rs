@@ -1,20 +1,27 @@
 //! What groups look like from outside.
 
-use braid_types::GroupId;
+use braid_types::{ConnectionId, GroupId, Timestamp};
 use bytes::Bytes;
 
 use super::Groups;
-use crate::listing::{Inspected, Remembered};
+use crate::listing::{Figures, Inspected, Remembered, Totals};
 
 impl Groups {
-    /// What `groups` look like; all, when `None`.
-    pub(in crate::partition) fn inspect(&self, groups: Option<Vec<GroupId>>) -> Vec<(GroupId, Inspected)> {
+    /// What `groups` look like at the partition's time `now`; all, when `None`.
+    pub(in crate::partition) fn inspect(
+        &self,
+        groups: Option<Vec<GroupId>>,
+        now: Timestamp,
+    ) -> Vec<(GroupId, Inspected)> {
         let groups = groups.unwrap_or_else(|| self.machine.group_ids());
         let inspect = |group| {
             let view = self.machine.group(group)?;
             let members = view.members().map(|member| self.members.listing(&member)).collect();
             let (ready, delayed, unacked) = (view.ready(), view.delayed(), view.unacked());
-            Some((group, Inspected { ready, delayed, unacked, members }))
+            let (total, lately) = view.traffic(now);
+            let figures =
+                Figures { present_members: view.member_count() as u64, ready_bytes: view.ready_bytes(), total, lately };
+            Some((group, Inspected { ready, delayed, unacked, members, figures }))
         };
         groups.into_iter().filter_map(inspect).collect()
     }
@@ -38,9 +45,17 @@ impl Groups {
         self.machine.group_ids().into_iter().filter(has_many).collect()
     }
 
-    /// Messages of all groups: those that wait, and those that members hold.
-    pub(in crate::partition) fn totals(&self) -> (u64, u64) {
-        let views = self.machine.group_ids().into_iter().filter_map(|group| self.machine.group(group));
-        views.fold((0, 0), |(ready, unacked), view| (ready + view.ready() + view.delayed(), unacked + view.unacked()))
+    /// Messages and members of all groups.
+    pub(in crate::partition) fn totals(&self) -> Totals {
+        let mut totals = Totals::default();
+        for view in self.machine.group_ids().into_iter().filter_map(|group| self.machine.group(group)) {
+            totals.ready += view.ready() + view.delayed();
+            totals.unacked += view.unacked();
+            // The node itself is the member of a group of retained messages.
+            let is_clients =
+                view.members().next().is_some_and(|first| first.receiver.connection != ConnectionId::KEEPER);
+            totals.members += if is_clients { view.member_count() as u64 } else { 0 };
+        }
+        totals
     }
 }

@@ -110,6 +110,7 @@ impl Owner {
             // The catalog is what this waits for.
             Question::Reconcile { wanted, upto, answer } if matches!(self.role, Role::Agreeing) => {
                 self.begin_to_lead();
+                self.configure(&wanted);
                 self.reconcile(wanted, upto);
                 self.take_over();
                 self.answer_in_turn(Question::Barrier { answer });

@@ -73,6 +73,7 @@ impl Model {
             message: message.id,
             redelivered: message.acquired > 0 || message.id.index <= group.doubted_upto,
             delivery_count: message.failed,
+            acquired_count: message.acquired,
             settled,
         });
         message.acquired += 1;

@@ -69,6 +69,7 @@ fn a_get_is_held_by_a_member_of_its_own() {
         message: crate::scene::message(messages[0]),
         redelivered: false,
         delivery_count: 0,
+        acquired_count: 0,
         remaining: 1,
     };
     assert_eq!(taken, expected);

@@ -1,0 +1,30 @@
+//! Lengths, counts and rates under RabbitMQ's names.
+
+use braid_broker::{Figures, GroupListing};
+use braid_types::Traffic;
+use serde_json::{Value, json};
+
+/// Adds how many messages these groups hold together.
+pub(super) fn add_lengths<'a>(document: &mut Value, listings: impl IntoIterator<Item = &'a GroupListing>) {
+    let add = |(ready, unacked), one: &GroupListing| (ready + one.ready + one.delayed, unacked + one.unacked);
+    let (ready, unacked) = listings.into_iter().fold((0, 0), add);
+    document["messages"] = (ready + unacked).into();
+    document["messages_ready"] = ready.into();
+    document["messages_unacknowledged"] = unacked.into();
+}
+
+/// Adds a count, and its rate from what came `lately`.
+pub(super) fn add_count(document: &mut Value, name: &str, total: u64, lately: u64) {
+    document[name] = total.into();
+    document[format!("{name}_details")] = json!({ "rate": lately as f64 * 1_000.0 / Traffic::STRETCH_MS as f64 });
+}
+
+/// The `message_stats` of a queue.
+pub(super) fn message_stats(Figures { total, lately, .. }: Figures) -> Value {
+    let mut document = json!({});
+    add_count(&mut document, "publish", total.published, lately.published);
+    add_count(&mut document, "deliver_get", total.delivered, lately.delivered);
+    add_count(&mut document, "redeliver", total.redelivered, lately.redelivered);
+    add_count(&mut document, "ack", total.accepted, lately.accepted);
+    document
+}

@@ -1,0 +1,5 @@
+//! libFuzzer's way in; `tests/fuzz/run` builds it.
+#![no_main]
+#![forbid(unsafe_code)]
+
+libfuzzer_sys::fuzz_target!(|input: &[u8]| _ = braid_fuzz::amqp(input));

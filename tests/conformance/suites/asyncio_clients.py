@@ -1,4 +1,4 @@
-"""The tests of aio-pika and aiormq (PyPI source distributions), without TLS. They want to start RabbitMQ in a container;
+"""The tests of aio-pika and aiormq (PyPI source distributions). They want to start RabbitMQ in a container;
 here a module of ours in the place of theirs names the broker that runs already."""
 
 import shutil
@@ -31,7 +31,7 @@ class DockerClient:
         pass
 
     def run(self, _image, _ports, environment=None):
-        ports = {"5672/tcp": int(os.environ["AMQP_PORT"]), "5671/tcp": 1}
+        ports = {"5672/tcp": int(os.environ["AMQP_PORT"]), "5671/tcp": 5671}
         return ContainerInfo(id="broker", ports=ports, host="127.0.0.1")
 
     def kill(self, _container):
@@ -83,7 +83,7 @@ class Client:
 
     def __init__(self, name, version, peer_passes, lacks_fixtures, left_out):
         self.NAME = name
-        self.TITLE = f"{name} `tests` (without TLS)"
+        self.TITLE = f"{name} `tests`"
         self.VERSION = version
         self.PEER_PASSES = peer_passes
         self.lacks_fixtures = lacks_fixtures
@@ -111,3 +111,14 @@ RESTARTS = ["--ignore=tests/test_robust_recovery.py"]
 
 AIO_PIKA = Client("aio-pika", "10.2.1", 937, lacks_fixtures=False, left_out=RESTARTS)
 AIORMQ = Client("aiormq", "7.2.4", 554, lacks_fixtures=True, left_out=[f"--deselect={test}" for test in RACE])
+
+AIO_PIKA.EXCLUDED = "`amqps`: the same tests once more in TLS; `test_robust_recovery.py`: it restarts containers"
+AIORMQ.EXCLUDED = f"`amqps`: the same tests twice more in TLS; {len(RACE)} with a race inside the client"
+
+# For its two tests of the handshake.
+CERTIFICATES = fetch.folder(AIORMQ.NAME) / "fetched/source/tests/certs"
+AIORMQ.CONFIG = f"""
+[tls]
+certificate_file = "{CERTIFICATES}/server.pem"
+key_file = "{CERTIFICATES}/server.key"
+"""

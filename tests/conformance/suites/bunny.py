@@ -15,6 +15,7 @@ DEBIAN_VERSION = "2.23.0-1"
 SOURCE = "Debian source"
 PEER = "RabbitMQ 4.3.6"
 PEER_PASSES = 233
+EXCLUDED = "`unit`: no broker in them; `stress`: slow; TLS, Toxiproxy, connection recovery: they need its certificates, a proxy, a gem for the API"
 
 PACKAGES = ["ruby", "ruby-rspec", "ruby-amq-protocol", "ruby-sorted-set"]
 
@@ -29,7 +30,7 @@ password = "reader_password"
 """
 
 # Those of spec/unit are about Ruby's threads alone, and those of spec/stress open a connection 7,500 times.
-EXCLUDED = re.compile("connection_recovery|toxiproxy|tls_connection|spec/unit|spec/stress")
+LEFT_OUT = re.compile("connection_recovery|toxiproxy|tls_connection|spec/unit|spec/stress")
 
 VHOSTS = re.compile(r"""["']bunny_(testbed|dqt_[^"']*)["']""")
 
@@ -49,7 +50,7 @@ def run(folder, _ports):
     (source / "stub/bundler.rb").write_text(BUNDLER)
     for spec in source.glob("spec/**/*.rb"):
         spec.write_text(re.sub(VHOSTS, '"/"', spec.read_text()))
-    specs = sorted(str(spec) for spec in source.glob("spec/**/*_spec.rb") if not EXCLUDED.search(str(spec)))
+    specs = sorted(str(spec) for spec in source.glob("spec/**/*_spec.rb") if not LEFT_OUT.search(str(spec)))
     out = folder / "rspec.json"
     out.unlink(missing_ok=True)
     command = ["rspec", "-I", "stub", "-I", "lib", "-I", "spec", "--format", "json", "--out", str(out), *specs]

@@ -1,6 +1,7 @@
 """Gets pinned sources and tools from package registries into the target folder. What is there already stays."""
 
 import hashlib
+import json
 import os
 import pathlib
 import re
@@ -73,7 +74,7 @@ def debian_source(package, version, path):
     # the archive against the signed lists before it gives it its name.
     command = ("apt-get", *options, "source", "--download-only", f"{package}={version}")
     done = subprocess.run(command, cwd=apt / "archives", capture_output=True, text=True, check=False)
-    archive = next((apt / "archives").glob("*.orig.tar.*"), None)
+    archive = next((file for file in (apt / "archives").glob("*.orig.tar.*") if file.suffix != ".asc"), None)
     if archive is None:
         raise SystemExit(f"run-suites: no source of {package} {version}:\n{done.stderr[-4000:]}")
     unpack(archive, path / "source")
@@ -118,3 +119,11 @@ def python_tools(requirements="requirements.txt"):
         run(str(path / "bin/pip"), "install", "--quiet", "--disable-pip-version-check", "--requirement", str(pins))
 
     return once(folder(f"python-{pins.stem}"), pins.read_text(), install) / "bin/python"
+
+
+def go_tests(module, version, path, *flags):
+    """Copies a Go module into `path`/source and builds the tests of its top package as `path`/tests, with what its go.sum pins."""
+    said = run("go", "mod", "download", "-json", f"{module}@v{version}", cwd=path)
+    shutil.copytree(json.loads(said[said.index("{") :])["Dir"], path / "source")
+    run("chmod", "-R", "u+w", str(path / "source"))
+    run("go", "test", "-c", "-vet=off", "-buildvcs=false", *flags, "-o", str(path / "tests"), cwd=path / "source")

@@ -17,6 +17,11 @@ def pytest(source, arguments, environment, out, requirements="requirements.txt")
     )
     if not out.exists():
         raise SystemExit(f"run-suites: pytest did not run:\n{done.stdout[-4000:]}")
+    return read(out)
+
+
+def read(out):
+    """{test: None or why it failed} of a report in JUnit's form; skipped tests are left out."""
     outcomes = {}
     for case in xml.parse(out).getroot().iter("testcase"):
         if case.find("skipped") is not None:

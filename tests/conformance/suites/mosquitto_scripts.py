@@ -16,6 +16,7 @@ CONFIG = mosquitto_source.CONFIG
 SOURCE = "Debian source"
 PEER = "Mosquitto 2.1.2"
 PEER_PASSES = 64
+EXCLUDED = "scripts that have to start Mosquitto themselves"
 
 SCRIPT_TIMEOUT_S = 60
 ENTRY = "def all_tests(start_broker=False)"

@@ -14,6 +14,7 @@ VERSION = "2.9.0"
 SOURCE = "PyPI"
 PEER = "nats-server 2.15.1"
 PEER_PASSES = 122
+EXCLUDED = "JetStream: not there; `test_compatibility.py`: it needs a driver; 1 needs credentials that the archive lacks; 1 counts on a race"
 PINS = "requirements-nats.txt"
 
 # It needs no broker: its tests start what they need.

@@ -1,14 +1,15 @@
-"""pika's acceptance tests (upstream archive of the Debian source package), without TLS (skipped) and Twisted."""
+"""pika's acceptance tests (upstream archive of the Debian source package), without Twisted."""
 
 from . import fetch, junit
 
 NAME = "pika"
-TITLE = "pika `tests/acceptance` (without TLS and Twisted)"
+TITLE = "pika `tests/acceptance` (without Twisted)"
 VERSION = "1.3.2"
 DEBIAN_VERSION = "1.3.2-1"
 SOURCE = "Debian source"
 PEER = "RabbitMQ 4.3.6"
-PEER_PASSES = 477
+PEER_PASSES = 468
+EXCLUDED = "40 need kqueue, which Linux lacks; Twisted: that adapter is not set up here; `Getaddrinfo`: look-ups of names, some outside"
 
 # Names that would have to be looked up outside: there is no outside in the sandbox.
 OUTSIDE = "not Getaddrinfo"

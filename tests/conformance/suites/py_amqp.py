@@ -8,6 +8,7 @@ VERSION = "5.4.2"
 SOURCE = "PyPI"
 PEER = "RabbitMQ 4.3.6"
 PEER_PASSES = 48
+EXCLUDED = "15 of TLS: they are written for the certificates of its own container"
 
 
 def prepare(folder):

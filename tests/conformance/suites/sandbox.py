@@ -37,7 +37,7 @@ def broker(log, config):
     BRAIDMQ_FAR=replicated it is one of three nodes, and durable queues are on all of them.
     """
     if is_peer():
-        yield {"amqp": int(os.environ["AMQP_PORT"]), "mqtt": int(os.environ["MQTT_PORT"])}
+        yield {name: int(os.environ.get(f"{name.upper()}_PORT", usual)) for name, usual in PORTS.items()}
         return
     raise_loopback()
     with contextlib.ExitStack() as nodes:

@@ -11,6 +11,7 @@
 //! BRAIDMQ=target/release/braidmq braid-bench durable-recovery   1,000,000 messages of 1 KiB, kill, start    about 2 GB
 //! BRAIDMQ=target/release/braidmq braid-bench idle-groups        100,000 durable queues, restart
 //! BRAIDMQ=target/release/braidmq braid-bench backlog            6,000,000 messages of 256 B in, cold out    about 4 GB
+//! BRAIDMQ=target/release/braidmq braid-bench calls              a get from an empty queue, and a redeclare
 //! BRAIDMQ=target/release/braidmq braid-bench fan-out            10,000 durable queues on one exchange
 //! BRAIDMQ=target/release/braidmq braid-bench devices            100,000 MQTT sessions, kill, returns, quiet connections
 //! BRAIDMQ=target/release/braidmq braid-bench distance           scenes A1, N1 and M1 on two nodes and on one
@@ -18,7 +19,7 @@
 //! BRAIDMQ=target/release/braidmq braid-bench replicated-groups  20,000 queues that are on three nodes: start, idle, failover
 //! ```
 //! `--scale 100` divides the counts by 100, for a check that all works; `--set groups.partitions=8` and the like is handed
-//! to the broker; `replicated`, `replicated-groups` and `devices` also run against the peer that the environment names; `--seconds` and `--warm-up` are those of scene A1, which `backlog` compares with.
+//! to the broker; `calls`, `replicated`, `replicated-groups` and `devices` also run against the peer that the environment names; `--seconds` and `--warm-up` are those of scene A1, which `backlog` compares with.
 //!
 //! Ends with an error when a run does not count; never because of a figure.
 #![forbid(unsafe_code)]

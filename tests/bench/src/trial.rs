@@ -4,6 +4,7 @@
 //! to be on the disk that is to be measured. A trial fails when messages or queues are missing, never because of a figure.
 
 mod backlog;
+mod calls;
 mod devices;
 mod distance;
 mod durable_recovery;
@@ -69,6 +70,7 @@ pub const TRIALS: &[Trial] = &[
         title: "100,000 MQTT devices that are away, a kill, and what quiet and returning ones cost",
         run: devices::run,
     },
+    Trial { name: "calls", title: "how long a get from an empty queue and a redeclare take", run: calls::run },
     Trial { name: "replicated", title: "a queue that is on three nodes", run: replicated::run },
     Trial {
         name: "replicated-groups",

@@ -95,11 +95,11 @@ impl Fault {
         })
     }
 
-    /// Three nodes that it can happen to.
+    /// Three nodes that it can happen to, with `settings` as their configuration.
     ///
     /// # Errors
     /// When they do not start, or whoever runs this may not make networks and disks.
-    pub async fn fleet(self) -> Result<(Vec<Arc<Site>>, Fleet), Failure> {
+    pub async fn fleet(self, settings: &str) -> Result<(Vec<Arc<Site>>, Fleet), Failure> {
         let sites = match self {
             Self::CutLeader | Self::CutTwo | Self::Flap => Site::several(3)?,
             _ => Vec::new(),
@@ -107,7 +107,7 @@ impl Fault {
         let disk_mb = (self == Self::FullDisk).then_some(DISK_MB);
         let options = |site: Option<&Arc<Site>>| {
             let config = site.map_or_else(String::new, |_| format!("[cluster]\nsecret_file = \"{SECRET_FILE}\"\n"));
-            Options { config, site: site.cloned(), disk_mb, ..Options::default() }
+            Options { config: config + settings, site: site.cloned(), disk_mb, ..Options::default() }
         };
         let fleet = Fleet::start_with((0..3).map(|position| options(sites.get(position))).collect()).await?;
         Ok((sites, fleet))

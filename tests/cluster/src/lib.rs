@@ -3,6 +3,7 @@
 
 mod bystanders;
 mod fault;
+mod footprint;
 mod storm;
 
 use std::time::Duration;
@@ -12,6 +13,7 @@ use serde_json::Value;
 
 pub use bystanders::Bystanders;
 pub use fault::Fault;
+pub use footprint::Footprint;
 pub use storm::{Findings, Storm};
 
 /// How often something that has no event is looked at, and how many times.

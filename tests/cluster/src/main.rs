@@ -5,11 +5,15 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
-use braid_cluster_tests::{Fault, Findings, Storm, until_voters};
+use braid_cluster_tests::{Fault, Findings, Footprint, Storm, until_voters};
 use braid_conformance::{Failure, say};
 
 /// Between the faults of one run clients work undisturbed for so long.
 const CALM: Duration = Duration::from_millis(700);
+
+/// Large messages, small files and a small cache: what a node failed to give back would show.
+const BODY_BYTES: usize = 32 * 1024;
+const SETTINGS: &str = "[storage]\nsegment_bytes = 8388608\ncache_bytes = 4194304\n";
 
 #[tokio::main]
 async fn main() -> ExitCode {
@@ -31,13 +35,13 @@ async fn main() -> ExitCode {
         faults = Fault::ALL.to_vec();
     }
     say(
-        "| fault | times | confirmed | lost | again after a safe ack | again unflagged | out of order | left over | longest wait p50 | p99 |",
+        "| fault | times | confirmed | lost | again after a safe ack | again unflagged | out of order | left over | longest wait p50 | p99 | kept: memory, files, disk, messages |",
     );
-    say("|---|---|---|---|---|---|---|---|---|---|");
+    say("|---|---|---|---|---|---|---|---|---|---|---|");
     let mut is_clean = true;
     for fault in faults {
         match Box::pin(row(fault, times)).await {
-            Ok(findings) => is_clean &= findings.is_clean(),
+            Ok(is_kept) => is_clean &= is_kept,
             Err(failure) => {
                 say(&format!("| {} | failed: {failure} |", fault.name()));
                 is_clean = false;
@@ -47,11 +51,12 @@ async fn main() -> ExitCode {
     if is_clean { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Lets a fault happen so many times to one cluster, and prints what came of it.
-async fn row(fault: Fault, times: usize) -> Result<Findings, Failure> {
-    let (sites, mut fleet) = fault.fleet().await?;
+/// Lets a fault happen so many times to one cluster, and prints what came of it. Whether all promises were kept.
+async fn row(fault: Fault, times: usize) -> Result<bool, Failure> {
+    let (sites, mut fleet) = fault.fleet(SETTINGS).await?;
     until_voters(&fleet.nodes[1], 3).await?;
-    let storm = Storm::begin(&fleet).await?;
+    let before = Footprint::of_all(&fleet).await?;
+    let storm = Storm::begin(&fleet, BODY_BYTES).await?;
     let mut waits = Vec::new();
     for _ in 0..times {
         tokio::time::sleep(CALM).await;
@@ -67,9 +72,11 @@ async fn row(fault: Fault, times: usize) -> Result<Findings, Failure> {
     let wait = |share| wait(share).map_or_else(|| String::from("–"), |ms| format!("{ms} ms"));
     let Findings { confirmed, lost, after_ack, unflagged, unordered, forged, unanswered, left } = findings;
     let counts = format!("{confirmed} | {lost} | {after_ack} | {unflagged} | {unordered} | {left}");
-    say(&format!("| {} | {times} | {counts} | {} | {} |", fault.name(), wait(50), wait(99)));
+    let growth = Footprint::growth(&fleet, &before).await?;
+    let kept = format!("{} MiB, {}, {} MiB, {}", growth.memory_mib, growth.files, growth.disk_mib, growth.bodies);
+    say(&format!("| {} | {times} | {counts} | {} | {} | {kept} |", fault.name(), wait(50), wait(99)));
     if forged + unanswered > 0 {
         say(&format!("{forged} messages were forged, {unanswered} publishes never answered"));
     }
-    Ok(findings)
+    Ok(findings.is_clean() && growth.is_slack())
 }

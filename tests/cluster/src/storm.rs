@@ -89,6 +89,7 @@ pub struct Storm {
 /// One client.
 #[derive(Clone, Debug)]
 struct Client {
+    body_bytes: usize,
     position: usize,
     address: std::net::SocketAddr,
     known: Arc<Mutex<Known>>,
@@ -96,18 +97,19 @@ struct Client {
 }
 
 impl Storm {
-    /// Makes the queue, with a publisher and a consumer on each node.
+    /// Makes the queue, with a publisher and a consumer on each node. Messages have `body_bytes`, a multiple of 8.
     ///
     /// # Errors
     /// When the queue cannot be declared.
-    pub async fn begin(fleet: &Fleet) -> Result<Self, Failure> {
+    pub async fn begin(fleet: &Fleet, body_bytes: usize) -> Result<Self, Failure> {
         let connection = amqp::connect(fleet.address(0, Port::Amqp)?).await?;
         amqp::declare_quorum(&amqp::confirming_channel(&connection).await?, QUEUE).await?;
         let (known, is_over) = (Arc::default(), Arc::default());
         let (mut publishers, mut consumers) = (JoinSet::new(), JoinSet::new());
         for position in 0..fleet.nodes.len() {
             let address = fleet.address(position, Port::Amqp)?;
-            let client = Client { position, address, known: Arc::clone(&known), is_over: Arc::clone(&is_over) };
+            let client =
+                Client { body_bytes, position, address, known: Arc::clone(&known), is_over: Arc::clone(&is_over) };
             publishers.spawn(client.clone().keep_publishing());
             consumers.spawn(client.keep_consuming());
         }
@@ -184,7 +186,7 @@ impl Client {
             *number += 1;
             lock(&self.known).messages.insert(*number, Message::default());
             let since = Instant::now();
-            amqp::publish(&channel, "", QUEUE, &number.to_be_bytes()).await?;
+            amqp::publish(&channel, "", QUEUE, &number.to_be_bytes().repeat(self.body_bytes / 8)).await?;
             {
                 let mut known = lock(&self.known);
                 known.confirms.push((Instant::now(), self.position, since.elapsed()));
@@ -214,7 +216,9 @@ impl Client {
             let next = tokio::time::timeout(4 * RETRY, amqp::next(&mut consumer)).await;
             if let Ok(delivery) = next {
                 let delivery = delivery?;
-                let number = u64::from_be_bytes(delivery.data[..].try_into()?);
+                let number = u64::from_be_bytes(delivery.data.get(..8).unwrap_or_default().try_into()?);
+                lock(&self.known).findings.forged +=
+                    u64::from(delivery.data != number.to_be_bytes().repeat(self.body_bytes / 8));
                 self.receive(number, delivery.redelivered, &mut last);
                 if number.is_multiple_of(PUT_BACK) && !delivery.redelivered {
                     delivery.nack(BasicNackOptions { requeue: true, multiple: false }).await?;

@@ -103,6 +103,14 @@ impl Session {
         Ok(())
     }
 
+    /// Gets from a queue that is empty.
+    ///
+    /// # Errors
+    /// When the broker refuses or does not answer.
+    pub(crate) fn get_nothing(&mut self, queue: &str) -> io::Result<()> {
+        self.call(&[b"\x00\x3c\x00\x46\x00\x00", short(queue)?.as_slice(), b"\x00"].concat(), [0, 60, 0, 72]).map(drop)
+    }
+
     /// Asks for confirms.
     ///
     /// # Errors

@@ -7,6 +7,7 @@ mod failures;
 mod full_disk;
 mod home;
 mod links;
+mod management;
 mod quorum;
 mod routing;
 mod sessions;

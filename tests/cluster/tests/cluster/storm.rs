@@ -8,9 +8,9 @@ const FAULTS: [Fault; 4] = [Fault::KillLeader, Fault::PauseLeader, Fault::KillTw
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_confirmed_is_lost_and_nothing_acknowledged_comes_again() -> Outcome {
-    let (sites, mut fleet) = Fault::KillLeader.fleet().await?;
+    let (sites, mut fleet) = Fault::KillLeader.fleet("").await?;
     until_voters(&fleet.nodes[1], 3).await?;
-    let storm = Storm::begin(&fleet).await?;
+    let storm = Storm::begin(&fleet, 8).await?;
     for _ in 0..times(1) {
         for fault in FAULTS {
             fault.strike(&mut fleet, &sites).await?;

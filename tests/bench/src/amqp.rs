@@ -32,6 +32,8 @@ pub(crate) struct Amqp {
     confirmed_above: Vec<u64>,
     /// Tag of the delivery whose body comes next.
     delivery_tag: u64,
+    /// Deliveries are acknowledged.
+    acknowledges: bool,
 }
 
 /// Connects as guest and declares the queue; with `subscribe` as a consumer of `scene`, else in confirm mode.
@@ -44,11 +46,15 @@ pub(crate) fn connect(address: SocketAddr, scene: &Scene, subscribe: bool) -> io
     if subscribe {
         // What a run that broke off left behind is not of this one.
         session.purge(QUEUE)?;
-        session.consume(QUEUE, scene.prefetch)?;
-    } else {
+        if scene.acknowledged {
+            session.consume(QUEUE, scene.prefetch)?;
+        } else {
+            session.consume_without_acks(QUEUE)?;
+        }
+    } else if scene.acknowledged {
         session.select_confirms()?;
     }
-    Ok((session.link, Amqp::new("", QUEUE, scene.size_bytes)?))
+    Ok((session.link, Amqp::with_care("", QUEUE, scene.size_bytes, scene.acknowledged)?))
 }
 
 impl Amqp {
@@ -57,14 +63,20 @@ impl Amqp {
     /// # Errors
     /// When a name or the size does not fit into its frame.
     pub(crate) fn new(exchange: &str, routing_key: &str, size_bytes: usize) -> io::Result<Self> {
+        Self::with_care(exchange, routing_key, size_bytes, true)
+    }
+
+    /// Unless it `acknowledges`, its messages are transient.
+    fn with_care(exchange: &str, routing_key: &str, size_bytes: usize, acknowledges: bool) -> io::Result<Self> {
         let names = [short(exchange)?, short(routing_key)?].concat();
         let mut head = method(1, &[b"\x00\x3c\x00\x28\x00\x00", names.as_slice(), b"\x00"].concat())?;
         let size = u64::try_from(size_bytes).map_err(io::Error::other)?;
-        // One property: delivery mode 2.
-        let header = [b"\x00\x3c\x00\x00", size.to_be_bytes().as_slice(), b"\x10\x00\x02"].concat();
+        // One property: the delivery mode.
+        let header =
+            [b"\x00\x3c\x00\x00", size.to_be_bytes().as_slice(), &[0x10, 0, 1 + u8::from(acknowledges)]].concat();
         head.extend_from_slice(&frame(2, 1, &header)?);
         head.extend_from_slice(&frame_head(BODY, 1, size_bytes)?);
-        Ok(Self { head, confirmed_to: 0, confirmed_above: Vec::new(), delivery_tag: 0 })
+        Ok(Self { head, confirmed_to: 0, confirmed_above: Vec::new(), delivery_tag: 0, acknowledges })
     }
 
     /// Takes note of a confirm; returns how many publishes it adds.
@@ -112,9 +124,11 @@ impl Codec for Amqp {
             } else if kind == BODY {
                 // Bodies of the scenes fit into one frame.
                 message(payload);
-                found.replies.extend_from_slice(b"\x01\x00\x01\x00\x00\x00\x0d\x00\x3c\x00\x50");
-                found.replies.extend_from_slice(&self.delivery_tag.to_be_bytes());
-                found.replies.extend_from_slice(&[0, FRAME_END]);
+                if self.acknowledges {
+                    found.replies.extend_from_slice(b"\x01\x00\x01\x00\x00\x00\x0d\x00\x3c\x00\x50");
+                    found.replies.extend_from_slice(&self.delivery_tag.to_be_bytes());
+                    found.replies.extend_from_slice(&[0, FRAME_END]);
+                }
             }
             used += size;
         }
@@ -127,7 +141,7 @@ mod tests {
     use super::*;
 
     fn codec() -> Amqp {
-        Amqp { head: Vec::new(), confirmed_to: 0, confirmed_above: Vec::new(), delivery_tag: 0 }
+        Amqp { head: Vec::new(), confirmed_to: 0, confirmed_above: Vec::new(), delivery_tag: 0, acknowledges: true }
     }
 
     #[test]

@@ -99,6 +99,14 @@ pub const SCENES: &[Scene] = &[
     Scene { name: "A1-2000", title: "A1 with 2,000 messages a second", load: Load::PerSecond(2_000), ..A1 },
     Scene { name: "A1-one", title: "A1 with a prefetch of 1", prefetch: 1, load: Load::AsConsumed, ..A1 },
     Scene {
+        name: "A2",
+        title: "AMQP without confirms and acks, transient, 16 B",
+        size_bytes: 16,
+        acknowledged: false,
+        window: 20_000,
+        ..A1
+    },
+    Scene {
         name: "M1",
         title: "MQTT QoS 0, one to one, 128 B",
         protocol: Protocol::Mqtt,

@@ -132,6 +132,12 @@ impl Session {
         Ok(())
     }
 
+    /// Consumes messages that are settled by being sent.
+    pub(crate) fn consume_without_acks(&mut self, queue: &str) -> io::Result<()> {
+        let consume = [b"\x00\x3c\x00\x14\x00\x00", short(queue)?.as_slice(), b"\x00\x02\x00\x00\x00\x00"].concat();
+        self.call(&consume, [0, 60, 0, 21]).map(drop)
+    }
+
     /// The connection, for a codec.
     pub(crate) fn link(&mut self) -> &mut Link {
         &mut self.link

@@ -81,6 +81,7 @@ struct Exchange {
     #[serde(rename = "type")]
     kind: String,
     durable: bool,
+    #[serde(default)]
     auto_delete: bool,
     #[serde(default)]
     internal: bool,
@@ -93,6 +94,7 @@ struct Queue {
     name: String,
     vhost: String,
     durable: bool,
+    #[serde(default)]
     auto_delete: bool,
     #[serde(default)]
     arguments: Map<String, Value>,

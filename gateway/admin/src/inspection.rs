@@ -93,6 +93,8 @@ impl Inspection {
             by_partition.entry(row.partition).or_default().insert(row.id, at);
         }
         let until = tokio::time::Instant::now() + Duration::from_millis(LISTING_MS);
+        // All are asked at once: one that does not answer must not use up the time of the others.
+        let mut questions = Vec::new();
         for (partition, here) in by_partition {
             let Some(partition) = self.node.broker().partition(partition) else { continue };
             if !partition.is_there() {
@@ -101,18 +103,26 @@ impl Inspection {
                 }
                 continue;
             }
-            let leader = partition.seats().await.leader;
-            let asked = partition.inspect(Some(here.keys().copied().collect()));
+            let (partition, groups) = (partition.clone(), here.keys().copied().collect());
+            let asked = async move { (partition.inspect(Some(groups)).await, partition.seats().await.leader) };
+            questions.push((here, tokio::spawn(tokio::time::timeout_at(until, asked))));
+        }
+        for (mut here, asked) in questions {
             // A node that is cut off does not know whether the others are down.
-            let Ok(found) = tokio::time::timeout_at(until, asked).await else {
+            let Ok(Ok((found, leader))) = asked.await else {
                 here.into_values().for_each(|at| listings[at].is_away = true);
                 continue;
             };
             for (group, inspected) in found {
-                if let Some(listing) = here.get(&group).and_then(|at| listings.get_mut(*at)) {
+                if let Some(listing) = here.remove(&group).and_then(|at| listings.get_mut(at)) {
                     inspected.fill(listing);
                     listing.leader = leader.unwrap_or(listing.leader);
                 }
+            }
+            // A node that went while it was asked has told nothing.
+            for at in here.into_values() {
+                listings[at].is_away =
+                    rows[at].class != StorageClass::Direct && rows[at].leader != self.node.broker().node();
             }
         }
         for (listing, row) in listings.iter_mut().zip(rows) {

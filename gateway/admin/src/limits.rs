@@ -15,6 +15,9 @@ pub(crate) const HEADERS_MAX: usize = 64;
 /// Bytes of a request's body. The largest is a password.
 pub(crate) const BODY_BYTES_MAX: u64 = 64 * 1024;
 
+/// Bytes of a body below `/api`, unless an administrator sends it. Read as JSON it can take ninety times as much.
+pub(crate) const API_BODY_BYTES_MAX: u64 = 512 * 1024;
+
 /// Bytes of definitions from another broker: some 50,000 queues with their bindings.
 pub(crate) const DEFINITIONS_BYTES_MAX: u64 = 32 * 1024 * 1024;
 

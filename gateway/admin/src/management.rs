@@ -32,7 +32,6 @@ use std::time::Duration;
 
 use axum::{
     Router,
-    extract::DefaultBodyLimit,
     http::Uri,
     middleware,
     routing::{delete, get, post},
@@ -42,7 +41,7 @@ use braid_service::Node;
 use braid_types::Traffic;
 
 use self::view::Management;
-use crate::{Inspection, limits::DEFINITIONS_BYTES_MAX};
+use crate::Inspection;
 
 /// All pages below `/api`.
 pub(crate) fn routes(node: &Arc<Node>, inspection: &Arc<Inspection>) -> Router {
@@ -61,7 +60,6 @@ pub(crate) fn routes(node: &Arc<Node>, inspection: &Arc<Inspection>) -> Router {
         .merge(of_people())
         .fallback(trouble::no_page)
         .method_not_allowed_fallback(trouble::no_method)
-        .layer(DefaultBodyLimit::max(usize::try_from(DEFINITIONS_BYTES_MAX).unwrap_or(usize::MAX)))
         .layer(admit.clone());
     Router::new()
         .nest("/api", pages)
@@ -106,6 +104,7 @@ fn of_broker() -> Router<Management> {
         .route("/health/checks/port-listener/{port}", get(checks::port))
         .route("/health/checks/protocol-listener/{protocols}", get(checks::protocols))
         .route("/health/checks/ready-to-serve-clients", get(checks::ready))
+        .route("/health/checks/metadata-store/initialized", get(checks::ready))
         .route("/health/checks/virtual-hosts", get(checks::ready))
         .route("/health/checks/node-is-quorum-critical", get(checks::quorum))
 }

@@ -39,7 +39,7 @@ type OfQueue = (&'static str, &'static str, fn(&GroupListing) -> u64);
 
 const OF_QUEUES: [OfQueue; 9] = [
     ("messages", "gauge", |queue| queue.ready + queue.delayed + queue.unacked),
-    ("messages_ready", "gauge", |queue| queue.ready + queue.delayed),
+    ("messages_ready", "gauge", |queue| queue.ready),
     ("messages_unacked", "gauge", |queue| queue.unacked),
     ("messages_ready_bytes", "gauge", |queue| queue.figures.ready_bytes),
     ("consumers", "gauge", |queue| queue.figures.present_members),

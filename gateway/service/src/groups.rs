@@ -119,14 +119,13 @@ impl Groups {
         })
     }
 
-    /// A group that expires counts as used when it is declared again. The catalog is held, so that its deletion comes after this.
-    fn renew(&self, group: GroupId) {
-        let catalog = self.meta.catalog();
-        if let Some(row) = catalog.group_by_id(group).filter(|row| row.options.settings.expires_ms.is_some())
+    /// A group that expires counts as used when it is declared again, once all nodes know the command for that.
+    fn renew(&self, row: &GroupRow) {
+        if row.options.settings.expires_ms.is_some()
+            && self.meta.catalog().level() >= 2
             && let Some(partition) = self.broker.partition(row.partition)
         {
-            // A group that is there keeps its settings.
-            partition.command(braid_machine::Command::CreateGroup { group, settings: Box::default() });
+            partition.command(braid_machine::Command::RenewGroup { group: row.id });
         }
     }
 
@@ -152,7 +151,7 @@ impl Groups {
                 suffix: random(),
                 node: self.broker.node(),
             };
-            self.make(command).await.inspect(|row| self.renew(row.id))?
+            self.make(command).await.inspect(|row| self.renew(row))?
         };
         self.check_there(&row)?;
         if row.class == StorageClass::Quorum {

@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use braid_broker::{Answer, Broker, DeadLetter};
 use braid_catalog::{DELAY_HEADER, DeadLetterStrategy, DeadLetterTarget, GroupKind, GroupRow, delay_ms};
-use braid_machine::{Command, PublishIdentity, Reply};
-use braid_types::{Address, Death, GroupId, HeaderValue, Message, Protocol, Refusal, RefusalKind, Timestamp};
+use braid_machine::{Command, PublishIdentity, Refused, Reply};
+use braid_types::{Address, Death, GroupId, HeaderValue, Message, Overflow, Protocol, Refusal, RefusalKind, Timestamp};
 use bytes::{Bytes, BytesMut};
 use hashbrown::HashSet;
 use smallvec::smallvec;
@@ -66,6 +66,10 @@ impl Letters {
                     let letters = Arc::clone(&self);
                     tokio::spawn(async move { letters.confirm(letter, waiting).await });
                 }
+                Sent::Due(due, waiting) => {
+                    let letters = Arc::clone(&self);
+                    tokio::spawn(async move { letters.see_through(&letter, *due, waiting).await });
+                }
                 Sent::Nowhere(why) => {
                     if stuck.insert(letter.group) {
                         tracing::warn!(%why, group = ?letter.group, "dead letters have nowhere to go; they wait in their group");
@@ -101,12 +105,7 @@ impl Letters {
         }
         let mut waiting = Vec::new();
         self.publisher.hand_out(&routes, &groups, &Arc::new(dead.message), None, || {
-            if !is_kept {
-                return Answer::Silent;
-            }
-            let (answer, reply) = oneshot::channel();
-            waiting.push(reply);
-            Answer::Once(answer)
+            if is_kept { await_in(&mut waiting) } else { Answer::Silent }
         });
         // Without a group, all that matched was reached directly, or was a circle: to wait would change neither.
         if waiting.is_empty() { Sent::Done } else { Sent::Waits(waiting) }
@@ -120,12 +119,36 @@ impl Letters {
         self.broker.counters.messages_unroutable_total.add(routes.is_empty().into());
         let token = format!("delayed {} {} {}", letter.group.0, letter.id.index.0, letter.id.position).into();
         let (identity, mut waiting) = (PublishIdentity::Token { token }, Vec::new());
-        self.publisher.hand_out(&routes, &routes.stored_in(message.publisher), &message, Some(&identity), || {
-            let (answer, reply) = oneshot::channel();
-            waiting.push(reply);
-            Answer::Once(answer)
-        });
-        Sent::Waits(waiting)
+        let groups = routes.stored_in(message.publisher).to_vec();
+        self.publisher.hand_out(&routes, &groups, &message, Some(&identity), || await_in(&mut waiting));
+        Sent::Due(Box::new(Due { message, identity, routes, groups }), waiting)
+    }
+
+    /// Waits until all targets have a message that is due. Only those that did not take it are asked again, each by itself.
+    async fn see_through(&self, letter: &DeadLetter, mut due: Due, mut waiting: Vec<oneshot::Receiver<Reply>>) {
+        loop {
+            let mut owed: Vec<InPartition> = Vec::new();
+            for ((_, groups), reply) in due.groups.iter().zip(waiting.drain(..)) {
+                let reply = tokio::time::timeout(Duration::from_millis(DEAD_LETTER_CONFIRM_TIMEOUT_MS), reply).await;
+                let is_full = match reply {
+                    Ok(Ok(Reply::Enqueued { groups: 1.. })) => continue,
+                    other => matches!(other, Ok(Ok(Reply::Refused(Refused::LimitReached)))),
+                };
+                let catalog = self.groups.catalog();
+                let rows = groups.iter().filter_map(|group| catalog.group_by_id(*group));
+                // Such a group has made a dead letter of what it refused.
+                let rows =
+                    rows.filter(|row| !is_full || row.options.settings.overflow != Overflow::RejectPublishDeadLetter);
+                owed.extend(rows.map(|row| (row.partition, smallvec![row.id])));
+            }
+            if owed.is_empty() || self.groups.catalog().group_by_id(letter.group).is_none() {
+                return self.end(letter);
+            }
+            tokio::time::sleep(Duration::from_millis(DEAD_LETTER_RETRY_MS)).await;
+            due.groups = owed;
+            self.publisher
+                .store(&due.routes, &due.groups, &due.message, Some(&due.identity), || await_in(&mut waiting));
+        }
     }
 
     /// Where a letter goes; something matches.
@@ -204,8 +227,26 @@ enum Sent {
     Done,
     /// It is safe when all of these have it.
     Waits(Vec<oneshot::Receiver<Reply>>),
+    /// The same for a postponed message.
+    Due(Box<Due>, Vec<oneshot::Receiver<Reply>>),
     /// It must not be lost, and nobody would take it.
     Nowhere(Refusal),
+}
+
+/// A postponed message on its way.
+struct Due {
+    message: Arc<Message>,
+    identity: PublishIdentity,
+    routes: Routes,
+    /// Those that were asked last.
+    groups: Vec<InPartition>,
+}
+
+/// An answer whose reply comes to `waiting`.
+fn await_in(waiting: &mut Vec<oneshot::Receiver<Reply>>) -> Answer {
+    let (answer, reply) = oneshot::channel();
+    waiting.push(reply);
+    Answer::Once(answer)
 }
 
 /// A postponed message as it goes on: its time to live begins now, and its `x-delay` is negative, as RabbitMQ's plugin has it.

@@ -89,12 +89,24 @@ impl NodePublisher {
         identity: Option<&PublishIdentity>,
         answer: impl FnMut() -> Answer,
     ) {
-        let mut submissions = Submissions::new(Arc::clone(&self.mailbox));
-        routes.store(groups, Arc::clone(message), identity, &mut submissions, answer);
-        submissions.send(&self.broker);
+        self.store(routes, groups, message, identity, answer);
         let mut outbox = Outbox::default();
         let handed = routes.deliver_directly(message, &mut outbox, 0);
         outbox.flush(&self.broker.counters);
         self.broker.counters.messages_dropped_slow_total.add(handed.untaken);
+    }
+
+    /// Hands a message to these groups alone.
+    pub(crate) fn store(
+        &self,
+        routes: &Routes,
+        groups: &[InPartition],
+        message: &Arc<Message>,
+        identity: Option<&PublishIdentity>,
+        answer: impl FnMut() -> Answer,
+    ) {
+        let mut submissions = Submissions::new(Arc::clone(&self.mailbox));
+        routes.store(groups, Arc::clone(message), identity, &mut submissions, answer);
+        submissions.send(&self.broker);
     }
 }

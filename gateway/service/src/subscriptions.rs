@@ -280,8 +280,10 @@ impl Subscriptions {
         };
         let attachment = self.mailbox.allocate_attachment();
         let mut membership = Membership::new(Place::of(&row), request.subscription, Some(request.ticket));
+        // What a second window gives back unsent must not wait for a retry.
         if let Settlement::Acknowledged { messages } = request.settlement
             && self.protocol() == Protocol::Amqp
+            && row.options.settings.retry_after == braid_types::RetryAfter::Failure
         {
             membership.window = SecondWindow::new(messages, self.second_window.at(membership.place.partition));
         }

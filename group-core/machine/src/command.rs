@@ -59,6 +59,11 @@ pub enum Command {
         /// Refuse when messages wait in it, ready or delayed.
         if_empty: bool,
     },
+    /// The group counts as used just now, so it expires later. Nodes know this from level 2 on.
+    RenewGroup {
+        /// Which.
+        group: GroupId,
+    },
     /// Drops the messages that wait, ready and delayed (unacked ones stay).
     PurgeGroup {
         /// Which.

@@ -76,6 +76,7 @@ impl Partition {
             Command::EnqueueOnce { groups, message, identity } => {
                 self.enqueue(stamp, &groups, message, Some(&identity), effects)
             }
+            Command::RenewGroup { group } => self.renew(stamp, group, effects),
             Command::PurgeGroup { group } => self.in_group(stamp, group, effects, Group::purge),
             Command::Attach { group, member } => {
                 self.in_group(stamp, group, effects, |group, context| group.attach(context, &member))

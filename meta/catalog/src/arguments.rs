@@ -385,7 +385,7 @@ fn unacceptable(value: &HeaderValue) -> String {
 
 /// A value in the text of a mismatch; with its type, where it stands against none.
 fn shown(value: Option<&HeaderValue>, other: Option<&HeaderValue>) -> String {
-    let Some(value) = value else {
+    let Some(value) = value.filter(|value| **value != HeaderValue::Void || other.is_none()) else {
         return "none".to_string();
     };
     let text = match value {

@@ -386,9 +386,9 @@ impl Catalog {
         self.vhosts.get_mut(vhost).ok_or_else(|| refusals::no_vhost(vhost))
     }
 
-    fn raise_level(&mut self, level: u32) -> Reply {
+    fn raise_level(&mut self, level: u32, changes: &mut Changes<'_>) -> Result<Reply, Refusal> {
         self.level = self.level.max(level);
-        Reply::Done
+        self.apply_all_policies(changes).map(|()| Reply::Done)
     }
 
     fn carry_out(&mut self, command: Command, changes: &mut Changes<'_>) -> Result<Reply, Refusal> {
@@ -425,7 +425,7 @@ impl Catalog {
                 self.placement.vacate(node, changes);
                 Ok(Reply::Done)
             }
-            Command::RaiseLevel { level } => Ok(self.raise_level(level)),
+            Command::RaiseLevel { level } => self.raise_level(level, changes),
             Command::PartitionOut { node, partition } => {
                 self.placement.take_out(node, partition);
                 Ok(Reply::Done)

@@ -82,6 +82,12 @@ pub const PATTERN_AUTOMATON_BYTES_MAX: usize = 256 * 1024;
 /// Steps back that such a pattern may take on one name; beyond them it does not match. The catalog is held meanwhile.
 pub const PATTERN_BACKTRACKS_MAX: usize = 10_000;
 
+/// Parts of a pattern, when its counted repeats are written out.
+pub const PATTERN_WEIGHT_MAX: usize = 1_024;
+
+/// How many of them a look ahead or behind counts for: each may read the whole name.
+pub const PATTERN_LOOK_WEIGHT: usize = 64;
+
 /// Global parameters.
 pub const GLOBALS_MAX: usize = 256;
 

@@ -1,20 +1,17 @@
 //! The policies of a vhost: which of them apply to a group or an exchange, and what comes of that.
 //!
 //! Precedence: of a limit the lowest value holds, wherever it is said. Of all else the argument of the declare comes first, then
-//! the operator's policy, then the other one.
+//! the operator's policy, then the other one. Only about the overflow of a quorum group do policies come first, as in RabbitMQ.
 
 use alloc::{collections::BTreeMap, format, string::String};
 use core::cmp::Reverse;
 
 use braid_types::{HeaderValue, Headers, Refusal, RefusalKind};
 use bytes::Bytes;
-use fancy_regex::{Regex, RegexBuilder};
 
 use crate::{
-    ExchangeRow, GroupKind, GroupOptions, GroupRow, Policy, PolicyKind, QueueType, arguments,
-    limits::{
-        NAME_BYTES_MAX, PATTERN_AUTOMATON_BYTES_MAX, PATTERN_BACKTRACKS_MAX, PATTERN_BYTES_MAX, POLICIES_PER_VHOST_MAX,
-    },
+    ExchangeRow, GroupKind, GroupOptions, GroupRow, Pattern, Policy, PolicyKind, QueueType, arguments,
+    limits::{NAME_BYTES_MAX, POLICIES_PER_VHOST_MAX},
     policy::{LIMITS, Subject, as_arguments},
     refusals,
 };
@@ -32,7 +29,7 @@ pub struct Applied {
 
 /// All policies of a vhost, by kind and name.
 #[derive(Debug, Default)]
-pub(crate) struct Policies(BTreeMap<(PolicyKind, Bytes), (Policy, Regex)>);
+pub(crate) struct Policies(BTreeMap<(PolicyKind, Bytes), (Policy, Pattern)>);
 
 impl Policies {
     /// Adds a policy, replaces it, or removes it.
@@ -42,7 +39,7 @@ impl Policies {
             self.0.remove(&key);
             return Ok(());
         };
-        if key.1.len() > NAME_BYTES_MAX || policy.pattern.len() > PATTERN_BYTES_MAX {
+        if key.1.len() > NAME_BYTES_MAX {
             return Err(refusals::limit("policy size"));
         }
         if self.0.len() >= POLICIES_PER_VHOST_MAX && !self.0.contains_key(&key) {
@@ -51,10 +48,7 @@ impl Policies {
         arguments::check_size(&policy.definition)?;
         let invalid = |why| Refusal::new(RefusalKind::PreconditionFailed, format!("Validation failed: {why}"));
         policy.check(kind).map_err(invalid)?;
-        let pattern = RegexBuilder::new(&policy.pattern)
-            .backtrack_limit(PATTERN_BACKTRACKS_MAX)
-            .delegate_size_limit(PATTERN_AUTOMATON_BYTES_MAX)
-            .build()
+        let pattern = Pattern::new(&policy.pattern)
             .map_err(|error| invalid(format!("pattern should be a regular expression: {error}")))?;
         self.0.insert(key, (policy, pattern));
         Ok(())
@@ -81,9 +75,16 @@ impl Policies {
         self.applied(Subject::Exchange, name)
     }
 
-    /// What the arguments and the policies of a group come to.
-    pub(crate) fn options(&self, row: &GroupRow) -> GroupOptions {
-        row.options_by(&merged(row.arguments.clone(), as_arguments(&self.of_group(row).definition)))
+    /// What the arguments and the policies of a group come to, in a cluster of this level.
+    pub(crate) fn options(&self, row: &GroupRow, level: u32) -> GroupOptions {
+        let (mut own, said) = (row.arguments.clone(), as_arguments(&self.of_group(row).definition));
+        if QueueType::of(row.class) == QueueType::Quorum && arguments::find(&said, "x-overflow").is_some() {
+            own.retain(|(name, _)| name != "x-overflow");
+        }
+        let mut options = row.options_by(&merged(own, said));
+        // The program of level 1 cannot read this setting in a log, and a node may still go back to that program.
+        options.settings.has_classic_rules &= level != 1;
+        options
     }
 
     /// The exchange that gets what this one routes to nobody.
@@ -97,7 +98,7 @@ impl Policies {
         let name = String::from_utf8_lossy(name);
         let best = |wanted| {
             let of_kind = self.0.iter().filter(|((kind, _), (policy, _))| *kind == wanted && policy.is_for(subject));
-            let matching = of_kind.filter(|(_, (_, pattern))| pattern.is_match(&*name).unwrap_or(false));
+            let matching = of_kind.filter(|(_, (_, pattern))| pattern.is_in(&name).unwrap_or(false));
             // Among equals the first by name.
             let best = matching.min_by_key(|(_, (policy, _))| Reverse(policy.priority));
             best.map(|((_, name), (policy, _))| (Some(name.clone()), policy.definition.clone())).unwrap_or_default()

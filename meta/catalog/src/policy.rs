@@ -64,7 +64,7 @@ const NOT_FOR_CLASSIC: [&str; 4] =
     ["delivery-limit", "dead-letter-strategy", "max-in-memory-length", "max-in-memory-bytes"];
 
 /// The same for quorum queues.
-const NOT_FOR_QUORUM: [&str; 3] = ["queue-mode", "queue-version", "queue-master-locator"];
+const NOT_FOR_QUORUM: [&str; 2] = ["queue-mode", "queue-master-locator"];
 
 impl Policy {
     /// Says what is wrong with it, apart from its pattern.
@@ -89,7 +89,9 @@ impl Policy {
                 return Err(format!("{key} is not among the recognised policy settings"));
             }
             // The exchange for a key may stand in the arguments of the queue.
-            let why = if key == "alternate-exchange" || key == "dead-letter-routing-key" {
+            let why = if matches!(value, HeaderValue::Text(text) if text.len() > u8::MAX.into()) {
+                Some(String::from("it is longer than a name of AMQP"))
+            } else if key == "alternate-exchange" || key == "dead-letter-routing-key" {
                 (!matches!(value, HeaderValue::Text(_))).then(|| String::from("a text is expected"))
             } else {
                 arguments::fault_of(&format!("x-{key}"), value, &as_arguments)

@@ -159,9 +159,8 @@ pub(crate) fn read(input: &mut Bytes) -> Result<Catalog, CorruptBytes> {
     } else {
         catalog.know_the_one_node();
     }
-    if version > NO_PARAMETERS {
-        catalog.restore_parameters(get_list(input, Parameter::get)?).map_err(|_| CORRUPT)?;
-    }
+    let parameters = if version > NO_PARAMETERS { get_list(input, Parameter::get)? } else { Vec::new() };
+    catalog.restore_parameters(parameters).map_err(|_| CORRUPT)?;
     catalog.check_invariants().map_err(|_| CORRUPT)?;
     Ok(catalog)
 }

@@ -90,6 +90,15 @@ impl Vhost {
         self.shared.get(share)?.get(filter)
     }
 
+    /// The quota allows one more queue.
+    pub(crate) fn check_room(&self) -> Result<(), Refusal> {
+        let most = self.quota.groups as usize;
+        if most > 0 && self.groups.values().filter(|row| !row.is_shared()).count() >= most {
+            return Err(refusals::quota("queue", most, &self.name));
+        }
+        Ok(())
+    }
+
     pub(crate) fn insert_exchange(&mut self, row: ExchangeRow) {
         let (routes, alternate) =
             (Exchange::new(row.kind).by_header(row.hashed_header()), self.policies.alternate(&row));

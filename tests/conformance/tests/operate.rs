@@ -18,7 +18,7 @@ async fn health_and_metrics_are_shown() -> Outcome {
     let samples = metrics.body.lines().filter(|line| !line.starts_with('#') && !line.is_empty());
     for sample in samples.clone() {
         let value = sample.rsplit(' ').next().unwrap_or_default();
-        let named = ["braidmq_", "process_"].iter().any(|prefix| sample.starts_with(prefix));
+        let named = ["braidmq_", "process_", "rabbitmq_"].iter().any(|prefix| sample.starts_with(prefix));
         assert!(named && value.parse::<f64>().is_ok(), "{sample}");
     }
     assert!(samples.count() > 3, "{}", metrics.body);

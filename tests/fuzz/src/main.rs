@@ -2,4 +2,6 @@
 #![no_main]
 #![forbid(unsafe_code)]
 
-libfuzzer_sys::fuzz_target!(|input: &[u8]| _ = braid_fuzz::amqp(input));
+libfuzzer_sys::fuzz_target!(|input: &[u8]| {
+    let _ = braid_fuzz::amqp(input);
+});

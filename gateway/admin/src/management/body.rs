@@ -1,13 +1,14 @@
 //! The body of a request, as tools write it: numbers and truths may stand in quotes, and what is no such body is answered in JSON.
 
 use axum::{
-    body::Bytes,
+    body::to_bytes,
     extract::{FromRequest, Request},
 };
 use serde::{Deserialize, Deserializer, de::DeserializeOwned, de::Error};
 use serde_json::Value;
 
-use super::trouble::Trouble;
+use super::{caller::Caller, trouble::Trouble};
+use crate::limits::{API_BODY_BYTES_MAX, DEFINITIONS_BYTES_MAX};
 
 /// What the body says; an empty one says nothing.
 pub(super) struct Body<T>(pub(super) T);
@@ -15,9 +16,12 @@ pub(super) struct Body<T>(pub(super) T);
 impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
     type Rejection = Trouble;
 
-    async fn from_request(request: Request, state: &S) -> Result<Self, Trouble> {
-        let bytes =
-            Bytes::from_request(request, state).await.map_err(|error| Trouble::bad_request(error.to_string()))?;
+    async fn from_request(request: Request, _: &S) -> Result<Self, Trouble> {
+        let is_trusted = request.extensions().get::<Caller>().is_some_and(|caller| caller.check_administers().is_ok());
+        let most = if is_trusted { DEFINITIONS_BYTES_MAX } else { API_BODY_BYTES_MAX };
+        let bytes = to_bytes(request.into_body(), usize::try_from(most).unwrap_or(usize::MAX))
+            .await
+            .map_err(|error| Trouble::bad_request(error.to_string()))?;
         let text = if bytes.is_empty() { b"{}" } else { &bytes[..] };
         serde_json::from_slice(text).map(Self).map_err(|error| Trouble::bad_request(format!("json: {error}")))
     }

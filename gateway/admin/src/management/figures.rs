@@ -6,9 +6,11 @@ use serde_json::{Value, json};
 
 /// Adds how many messages these groups hold together.
 pub(super) fn add_lengths<'a>(document: &mut Value, listings: impl IntoIterator<Item = &'a GroupListing>) {
-    let add = |(ready, unacked), one: &GroupListing| (ready + one.ready + one.delayed, unacked + one.unacked);
-    let (ready, unacked) = listings.into_iter().fold((0, 0), add);
-    document["messages"] = (ready + unacked).into();
+    let add = |(ready, delayed, unacked), one: &GroupListing| {
+        (ready + one.ready, delayed + one.delayed, unacked + one.unacked)
+    };
+    let (ready, delayed, unacked) = listings.into_iter().fold((0, 0, 0), add);
+    document["messages"] = (ready + delayed + unacked).into();
     document["messages_ready"] = ready.into();
     document["messages_unacknowledged"] = unacked.into();
 }

@@ -36,13 +36,19 @@ impl Wish {
         let total = all.len();
         if let Some(part) = self.name.as_deref().filter(|part| !part.is_empty()) {
             let is_pattern = self.use_regex.as_deref().is_some_and(|said| said.eq_ignore_ascii_case("true"));
-            let pattern = is_pattern.then(|| fancy_regex::Regex::new(part)).transpose();
+            let pattern = is_pattern.then(|| braid_catalog::Pattern::new(&format!("(?i){part}"))).transpose();
             let pattern = pattern.map_err(|error| Trouble::bad_request(format!("name: {error}")))?;
-            let is_meant = |name: &str| match &pattern {
-                Some(pattern) => pattern.is_match(name).unwrap_or(false),
-                None => name.contains(part),
-            };
-            all.retain(|one| at(one, "name").as_str().is_some_and(is_meant));
+            let part = part.to_lowercase();
+            for one in std::mem::take(&mut all) {
+                let name = at(&one, "name").as_str().unwrap_or_default();
+                let is_meant = match &pattern {
+                    Some(pattern) => {
+                        pattern.is_in(name).ok_or_else(|| Trouble::bad_request("name: the pattern takes too long"))?
+                    }
+                    None => name.to_lowercase().contains(&part),
+                };
+                all.extend(is_meant.then_some(one));
+            }
         }
         if let Some(key) = &self.sort {
             all.sort_by(|one, other| compare(at(one, key), at(other, key)));

@@ -86,7 +86,9 @@ pub(super) async fn put_user(
     let tags = wanted.tags.ok_or_else(|| Trouble::bad_request("[{key_missing,tags}]"))?.into_list();
     let users = management.node.users();
     if let Some(hash) = wanted.password_hash.filter(|_| wanted.password.is_none()) {
-        if STANDARD.decode(&hash).is_err() && !hash.contains(['$', ':']) {
+        if STANDARD.decode(&hash).is_err()
+            && wanted.hashing_algorithm.as_ref().is_none_or(|name| name.starts_with("rabbit_"))
+        {
             return Err(Trouble::bad_request("password_hash is not base64"));
         }
         let algorithm = wanted.hashing_algorithm.unwrap_or_else(|| String::from("rabbit_password_hashing_sha256"));

@@ -175,7 +175,10 @@ fn describe(catalog: &Catalog, row: &GroupRow, listing: &GroupListing) -> Value 
         "operator_policy": applied.operator_policy.as_deref().map(show),
         "effective_policy_definition": to_json(&applied.definition),
     });
-    add_lengths(&mut document, [listing]);
+    // Nobody knows the length of a queue that is down, and 0 would say that there is no work.
+    if !listing.is_away {
+        add_lengths(&mut document, [listing]);
+    }
     if let Some(replicas) = catalog.replicas(row.partition) {
         let runs = |node: &u64| catalog.member(*node).is_some_and(|row| row.state == NodeState::Running);
         document["leader"] = node_name(listing.leader).into();

@@ -27,6 +27,11 @@ impl Partition {
             }
             self.groups.insert(id, Box::new(Group::new(settings, self.leading)));
         }
+        self.renew(stamp, id, effects)
+    }
+
+    /// Lets a group count as used just now.
+    pub(super) fn renew(&mut self, stamp: Stamp, id: GroupId, effects: &mut Vec<Effect>) -> Reply {
         self.in_group(stamp, id, effects, |group, context| {
             group.last_used = context.now();
             Ok(Reply::Done)

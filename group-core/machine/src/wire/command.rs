@@ -40,6 +40,7 @@ mod kind {
     pub(super) const RESUME_ANEW: Kind = [21, 1];
     pub(super) const PUT_MEMO: Kind = [22, 1];
     pub(super) const DOUBT: Kind = [23, 1];
+    pub(super) const RENEW_GROUP: Kind = [24, 1];
 }
 
 pub(super) fn put(command: &Command, out: &mut BytesMut) {
@@ -48,6 +49,7 @@ pub(super) fn put(command: &Command, out: &mut BytesMut) {
         Command::DeleteGroup { group, if_unused, if_empty } => {
             put_fields(kind::DELETE_GROUP, &[group, if_unused, if_empty], out);
         }
+        Command::RenewGroup { group } => put_fields(kind::RENEW_GROUP, &[group], out),
         Command::PurgeGroup { group } => put_fields(kind::PURGE_GROUP, &[group], out),
         Command::Enqueue { groups, message } => put_fields(kind::ENQUEUE, &[groups, message], out),
         Command::EnqueueOnce { groups, message, identity } => {
@@ -96,6 +98,7 @@ pub(super) fn read(input: &mut Bytes, addresses: &mut Addresses) -> Result<Comma
         kind::DELETE_GROUP => {
             Command::DeleteGroup { group: group(input)?, if_unused: Field::read(input)?, if_empty: Field::read(input)? }
         }
+        kind::RENEW_GROUP => Command::RenewGroup { group: group(input)? },
         kind::PURGE_GROUP => Command::PurgeGroup { group: group(input)? },
         kind::ENQUEUE => {
             Command::Enqueue { groups: Field::read(input)?, message: member::read_header(input, addresses)? }

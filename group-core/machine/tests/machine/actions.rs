@@ -95,6 +95,7 @@ pub(crate) fn action() -> impl Strategy<Value = Action> {
         1 => node().prop_map(|node| Action::Plain(Command::NodeLost { node })),
         1 => node().prop_map(|node| Action::Plain(Command::Lead { node })),
         1 => Just(Action::Plain(Command::Doubt)),
+        1 => group().prop_map(|group| Action::Plain(Command::RenewGroup { group })),
         2 => (group(), settings())
             .prop_map(|(group, settings)| Action::Plain(Command::Configure { group, settings: Box::new(settings) })),
         2 => (group(), 0_u64..3, prop::sample::select(vec!["", "a", "bc"])).prop_map(|(group, memo, text)| {

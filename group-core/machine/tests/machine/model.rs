@@ -39,10 +39,7 @@ impl Model {
         match command {
             Command::CreateGroup { group, settings } => {
                 self.groups.entry(group).or_insert_with(|| Group { settings: *settings, ..Group::default() });
-                self.within(group, |model, group, _| {
-                    group.last_used = model.now;
-                    Reply::Done
-                })
+                self.command(Command::RenewGroup { group })
             }
             Command::Tick => {
                 for group in self.groups.keys().copied().collect::<Vec<_>>() {
@@ -53,6 +50,10 @@ impl Model {
             Command::DeleteGroup { group, if_unused, if_empty } => self.delete(group, if_unused, if_empty),
             Command::Enqueue { groups, message } => self.enqueue_to(&groups, &message, None),
             Command::EnqueueOnce { groups, message, identity } => self.enqueue_to(&groups, &message, Some(&identity)),
+            Command::RenewGroup { group } => self.within(group, |model, group, _| {
+                group.last_used = model.now;
+                Reply::Done
+            }),
             Command::PurgeGroup { group } => self.within(group, |model, group, at| {
                 let waiting = group.take_waiting();
                 let message_count = waiting.len() as u64;

@@ -89,6 +89,7 @@ impl Catalog {
         if !exchange.delays || self.group(&exchange.vhost, &name).is_some() {
             return Ok(());
         }
+        self.vhost_mut(&exchange.vhost)?.check_room()?;
         let row = self.place(GroupRow {
             id: GroupId(0),
             vhost: exchange.vhost.clone(),

@@ -48,10 +48,7 @@ impl Catalog {
         } else if let Some(row) = existing(vhost, &wanted)? {
             return Ok(Reply::Declared { row, created: false });
         }
-        let most = vhost.quota.groups as usize;
-        if most > 0 && vhost.groups.values().filter(|row| !row.is_shared()).count() >= most {
-            return Err(refusals::quota("queue", most, &wanted.vhost));
-        }
+        vhost.check_room()?;
         let class = check_new(&wanted, self.default_queue_type(&wanted.vhost), Moment::InTheLog)?;
         let options = GroupOptions::from_arguments(&wanted.arguments, class);
         let row = self.place(GroupRow {
@@ -117,8 +114,8 @@ impl Catalog {
 
     /// Puts in a new group that has its place, with the options that its policies give it.
     pub(super) fn insert_group(&mut self, row: GroupRow, changes: &mut Changes<'_>) -> Result<Arc<GroupRow>, Refusal> {
-        let vhost = self.vhost_mut(&row.vhost)?;
-        let row = Arc::new(GroupRow { options: vhost.policies.options(&row), ..row });
+        let (level, vhost) = (self.level, self.vhost_mut(&row.vhost)?);
+        let row = Arc::new(GroupRow { options: vhost.policies.options(&row, level), ..row });
         vhost.put_group(&row, changes)?;
         self.last_group = self.last_group.max(row.id.0);
         self.placement.add(row.leader, row.partition);
@@ -133,8 +130,8 @@ impl Catalog {
 
     /// Puts a changed row in the place of the old one, likewise.
     pub(super) fn replace_group(&mut self, row: GroupRow, changes: &mut Changes<'_>) -> Result<Arc<GroupRow>, Refusal> {
-        let vhost = self.vhost_mut(&row.vhost)?;
-        let row = Arc::new(GroupRow { options: vhost.policies.options(&row), ..row });
+        let (level, vhost) = (self.level, self.vhost_mut(&row.vhost)?);
+        let row = Arc::new(GroupRow { options: vhost.policies.options(&row, level), ..row });
         vhost.put_group(&row, changes)?;
         self.by_id.insert(row.id, Arc::clone(&row));
         changes.group_changed(&row);

@@ -64,8 +64,13 @@ impl Catalog {
     /// Takes the parameters of a snapshot. What follows from them was told when they were set.
     pub(crate) fn restore_parameters(&mut self, all: Vec<Parameter>) -> Result<(), Refusal> {
         all.into_iter().try_for_each(|parameter| self.keep_parameter(parameter))?;
-        let vhosts: Vec<Bytes> = self.vhosts().filter(|vhost| self.policies(vhost).next().is_some()).cloned().collect();
-        vhosts.iter().try_for_each(|vhost| self.apply_policies(vhost, &mut Changes::new(&mut Vec::new())))
+        self.apply_all_policies(&mut Changes::new(&mut Vec::new()))
+    }
+
+    /// Works out the options of all groups anew.
+    pub(super) fn apply_all_policies(&mut self, changes: &mut Changes<'_>) -> Result<(), Refusal> {
+        let vhosts: Vec<Bytes> = self.vhosts().cloned().collect();
+        vhosts.iter().try_for_each(|vhost| self.apply_policies(vhost, changes))
     }
 
     pub(super) fn set_parameter(&mut self, parameter: Parameter, changes: &mut Changes<'_>) -> Result<Reply, Refusal> {
@@ -104,12 +109,12 @@ impl Catalog {
 
     /// Gives all groups and exchanges of a vhost what its policies say now.
     fn apply_policies(&mut self, vhost: &[u8], changes: &mut Changes<'_>) -> Result<(), Refusal> {
-        let vhost = self.vhost_mut(vhost)?;
+        let (level, vhost) = (self.level, self.vhost_mut(vhost)?);
         for exchange in vhost.exchanges.values_mut() {
             exchange.alternate = vhost.policies.alternate(&exchange.row);
         }
         changes.routes_changed();
-        let changed = vhost.groups.values().filter(|row| row.options != vhost.policies.options(row));
+        let changed = vhost.groups.values().filter(|row| row.options != vhost.policies.options(row, level));
         for row in changed.map(|row| GroupRow::clone(row)).collect::<Vec<_>>() {
             self.replace_group(row, changes)?;
         }

@@ -28,7 +28,25 @@ fn settings(kit: &Kit, name: &str) -> GroupSettings {
 }
 
 #[test]
-fn the_lowest_limit_holds_and_otherwise_the_argument() {
+fn settings_stay_readable_for_the_earlier_version_until_all_nodes_are_upgraded() {
+    let mut kit = Kit::new();
+    kit.done(Command::RaiseLevel { level: 1 });
+    kit.row(declare("q", true, None, arguments(&[("x-max-length", Integer(5))])));
+    assert!(!settings(&kit, "q").has_classic_rules);
+    kit.done(Command::RaiseLevel { level: LEVEL });
+    assert!(settings(&kit, "q").has_classic_rules);
+}
+
+#[test]
+fn otherwise_the_argument_comes_first() {
+    let mut kit = kit();
+    kit.row(declare("q", true, None, arguments(&[("x-overflow", word("reject-publish"))])));
+    kit.done(policy(Operator, "q", 0, &[("overflow", word("drop-head"))]));
+    assert_eq!(settings(&kit, "q").overflow, Overflow::RejectPublish);
+}
+
+#[test]
+fn the_lowest_limit_holds_and_the_overflow_of_a_policy() {
     let mut kit = kit();
     let own = [
         ("x-queue-type", word("quorum")),
@@ -47,7 +65,7 @@ fn the_lowest_limit_holds_and_otherwise_the_argument() {
     let GroupSettings { messages_max, message_ttl_ms, delivery_limit, overflow, .. } = settings(&kit, "q");
     assert_eq!(
         (messages_max, message_ttl_ms, delivery_limit, overflow),
-        (Some(5), Some(10), Some(50), Overflow::RejectPublish)
+        (Some(5), Some(10), Some(50), Overflow::DropHead)
     );
 }
 

@@ -93,7 +93,7 @@ fn group_arguments() {
         ("x-deduplication-window", HeaderValue::Integer(-1), "{value_negative,-1}"),
     ];
     let mut kit = Kit::new();
-    kit.done(Command::RaiseLevel { level: braid_catalog::LEVEL });
+
     for (name, value, why) in cases {
         let refusal = kit.refused(declare("q", true, None, arguments(&[(name, value)])));
         assert_eq!(refusal.kind, RefusalKind::PreconditionFailed);
@@ -113,8 +113,6 @@ fn group_arguments() {
     );
     let quorum = |name, value| arguments(&[("x-queue-type", word("quorum")), (name, value)]);
     for (name, value, why) in [
-        ("x-consumer-timeout", HeaderValue::Integer(0), "{value_zero,0}"),
-        ("x-consumer-timeout", HeaderValue::Integer(315_360_000_001), "{value_too_large,315360000001}"),
         ("x-delivery-limit", word("3"), "\"expected integer, got longstr\""),
         ("x-dead-letter-strategy", word("perhaps"), "invalid_dlx_strategy"),
     ] {

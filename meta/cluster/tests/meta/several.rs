@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use braid_catalog::{Command, LEVEL, NodeState};
 use braid_cluster::{Error, Standing};
-use braid_types::PartitionId;
 use tempfile::TempDir;
 
 use crate::kit::{TestNode, declare, declared};
@@ -53,7 +52,7 @@ async fn what_an_older_node_does_not_know_waits_until_it_is_upgraded() {
     older.meta.node_started().await.unwrap();
     let newer = TestNode::start(directories[1].path(), Some(&older.address)).await;
     until("the newer one serves", || *newer.meta.standing().borrow() == Standing::Serving).await;
-    let new = || Command::RenewReplica { node: 1, partition: PartitionId(0), renewals: 1 };
+    let new = || Command::SetParameter(Box::new(braid_catalog::Parameter::Global { name: "a".into(), value: None }));
     assert!(matches!(newer.meta.propose(new()).await, Err(Error::Unavailable(_))));
     older.kill().await;
     let upgraded = TestNode::start(directories[0].path(), None).await;

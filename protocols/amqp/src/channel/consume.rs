@@ -84,6 +84,7 @@ impl Consumer {
 
 impl Channel {
     pub(super) fn consume(&mut self, outlet: &mut Outlet, consume: basic::Consume) -> Result<(), Exception> {
+        let queue = self.queue_or_last(consume.queue.clone())?;
         if self.tags.contains_key(&consume.consumer_tag) {
             let tag = String::from_utf8_lossy(&consume.consumer_tag);
             return Err(Exception::new(ReplyCode::NotAllowed, format!("attempt to reuse consumer tag '{tag}'")));
@@ -93,8 +94,7 @@ impl Channel {
             return Err(Exception::new(ReplyCode::NotAllowed, text));
         }
         let gets_replies = is_direct(&consume.queue);
-        let name =
-            if gets_replies { self.reply_consumer(outlet, &consume)? } else { self.queue_or_last(consume.queue)? };
+        let name = if gets_replies { self.reply_consumer(outlet, &consume)? } else { queue };
         let priority = integer(&consume.arguments, PRIORITY).unwrap_or(0);
         let priority = i32::try_from(priority).unwrap_or(if priority < 0 { i32::MIN } else { i32::MAX });
         let timeout_ms =

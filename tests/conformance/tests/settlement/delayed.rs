@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use braid_conformance::{Outcome, amqp};
 
-use crate::kind::{Kind, number};
+use crate::kind::{Kind, number, text};
 use crate::stage::{Stage, body, header, headers};
 
 const EXCHANGE: &str = r#"{"type": "x-delayed-message", "arguments": {"x-delayed-type": "direct"}}"#;
@@ -36,6 +36,28 @@ async fn a_delayed_message_outlives_a_kill_and_waits_behind_no_other() -> Outcom
     stage.api("DELETE /exchanges/%2F/later", "").await?;
     assert_eq!(stage.api("GET /queues?columns=name", "").await?, serde_json::json!([{ "name": "work" }]));
     stage.until_metric("braidmq_messages_dropped_removed_total", 1).await
+}
+
+#[tokio::test]
+async fn a_full_queue_is_waited_for_and_the_others_get_no_second_copy() -> Outcome {
+    let stage = Stage::start().await?;
+    stage.api("PUT /exchanges/%2F/later", EXCHANGE).await?;
+    stage
+        .declare(Kind::Classic, "full", &[("x-max-length", number(1)), ("x-overflow", text("reject-publish"))])
+        .await?;
+    stage.declare(Kind::Quorum, "forgetful", &[("x-deduplication-window", number(1))]).await?;
+    for queue in ["full", "forgetful"] {
+        stage.bind(queue, "later", "k").await?;
+    }
+    stage.put("full", "first").await?;
+    put(&stage, "later", "due", 1).await?;
+    stage.until_ready("forgetful", 1).await?;
+    assert_eq!(stage.api("GET /queues/%2F/amq.delayed.later", "").await?["messages"], 1);
+    for expected in ["first", "due"] {
+        assert_eq!(body(&stage.take("full").await?), expected);
+    }
+    assert_eq!(stage.drain("forgetful").await?, ["due"]);
+    Ok(())
 }
 
 #[tokio::test]

@@ -17,7 +17,9 @@ impl Groups {
         let inspect = |group| {
             let view = self.machine.group(group)?;
             let members = view.members().map(|member| self.members.listing(&member)).collect();
-            let (ready, delayed, unacked) = (view.ready(), view.delayed(), view.unacked());
+            // A postponed message that is due still waits until its targets have it.
+            let due = if view.settings().postpones { view.dead_letters() } else { 0 };
+            let (ready, delayed, unacked) = (view.ready(), view.delayed() + due, view.unacked());
             let (total, lately) = view.traffic(now);
             let figures =
                 Figures { present_members: view.member_count() as u64, ready_bytes: view.ready_bytes(), total, lately };

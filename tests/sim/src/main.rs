@@ -23,6 +23,7 @@ use mad_turmoil::time::SimClocksGuard;
 use parking_lot::Mutex;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
+use tempfile::TempDir;
 
 use crate::trace::Trace;
 
@@ -92,7 +93,9 @@ fn run_one(scene: Scene, seed: u64, is_shown: bool) -> Result<bool, Box<dyn Erro
     // Everything in this process that asks for randomness or the time gets the simulation's.
     mad_turmoil::rand::set_rng(StdRng::seed_from_u64(seed));
     // In memory where the machine has such a folder: what the catalog syncs there survives each simulated crash anyway.
-    let directory = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir())?;
+    // Without a clock every process makes up the same names, and `tempfile` draws on the seed's randomness after three that are taken.
+    let own = format!("braid-sim-{:010}-", std::process::id());
+    let directory = TempDir::with_prefix_in(&own, "/dev/shm").or_else(|_| TempDir::with_prefix(&own))?;
     // The nodes' folders have the same names in each run: they are logged.
     std::env::set_current_dir(directory.path())?;
     let clocks = SimClocksGuard::init();

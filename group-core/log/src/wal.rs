@@ -182,6 +182,15 @@ impl Wal {
         wanted
     }
 
+    /// The last entry of a partition that lies in a segment old enough to be rewritten. Entries are not moved: they keep their segment.
+    #[must_use]
+    pub fn last_old_entry(&self, partition: PartitionId) -> Option<LogIndex> {
+        let engine = self.inner.lock();
+        let newest = engine.segments.iter().map(|(id, _)| id).max()?;
+        let old = newest.checked_sub(engine.rewrite_after_segments.max(1))?;
+        engine.partitions.get(&partition)?.entries.last_upto(old)
+    }
+
     /// Why nothing is taken any more, if that is so.
     ///
     /// # Errors

@@ -14,19 +14,20 @@ const MEMORY_SLACK_MIB: u64 = 32;
 /// Open files that it may keep: connections to other nodes are made when they are first needed.
 const FILES_SLACK: u64 = 8;
 
-/// Disk that it may keep, in MiB: the file that is written to, and spare ones.
-const DISK_SLACK_MIB: u64 = 32;
+/// Disk that it may keep, in MiB: 128 until a snapshot is worth it, 64 for the 1,024 entries that are kept for other replicas, and eight
+/// spare files. Only a storm that writes more than that can show a leak.
+const DISK_SLACK_MIB: u64 = 256;
 
 /// What a node takes, or how much more than before.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Footprint {
     /// Resident memory.
     pub memory_mib: u64,
-    /// Open files and sockets.
+    /// Open files and sockets, beside the segments of its log.
     pub files: u64,
     /// The files of its log.
     pub disk_mib: u64,
-    /// Messages that its log keeps.
+    /// Messages that its log keeps: settled ones too, until a snapshot.
     pub bodies: u64,
 }
 
@@ -69,7 +70,7 @@ impl Footprint {
         let disk_bytes: u64 = files.filter_map(|file| Some(file.ok()?.metadata().ok()?.len())).sum();
         Ok(Self {
             memory_mib: metric("process_resident_memory_bytes")? >> 20,
-            files: metric("process_open_fds")?,
+            files: metric("process_open_fds")?.saturating_sub(metric("braidmq_log_segments")?),
             disk_mib: disk_bytes >> 20,
             bodies: metric("braidmq_log_live_bodies")?,
         })
@@ -88,9 +89,6 @@ impl Footprint {
     /// As a growth, it is no more than a node may keep, however long it has worked.
     #[must_use]
     pub fn is_slack(&self) -> bool {
-        self.memory_mib <= MEMORY_SLACK_MIB
-            && self.files <= FILES_SLACK
-            && self.disk_mib <= DISK_SLACK_MIB
-            && self.bodies == 0
+        self.memory_mib <= MEMORY_SLACK_MIB && self.files <= FILES_SLACK && self.disk_mib <= DISK_SLACK_MIB
     }
 }

@@ -69,6 +69,12 @@ impl EntryIndex {
         self.slots.get(self.place(index)?).copied()
     }
 
+    /// The last entry in this segment or an earlier one.
+    pub(crate) fn last_upto(&self, segment: u32) -> Option<LogIndex> {
+        let count = self.slots.partition_point(|slot| slot.segment != super::PENDING && slot.segment <= segment);
+        Some(LogIndex(self.first()?.0 + count.checked_sub(1)? as u64))
+    }
+
     pub(crate) fn get_mut(&mut self, index: LogIndex) -> Option<&mut EntrySlot> {
         let place = self.place(index)?;
         self.slots.get_mut(place)

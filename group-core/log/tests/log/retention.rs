@@ -130,6 +130,8 @@ fn who_must_purge_is_named() {
         world.settle();
     }
     assert_eq!(world.wal().purge_wanted(), [PartitionId(9)]);
+    world.append(9, 1, &[], Vec::new()).unwrap();
+    assert_eq!(world.wal().last_old_entry(PartitionId(9)).map(|index| index.0), Some(1), "the second one is new");
     let segments = world.wal().statistics().segments;
     world.apply(9, 1).unwrap();
     world.snapshot(9).unwrap();

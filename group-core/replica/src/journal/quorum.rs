@@ -410,7 +410,8 @@ impl QuorumJournal {
         match made {
             Ok(()) => {
                 let group = if let Stage::Running(group, _) = &self.stage { Some(group) } else { None };
-                self.outbox.send(group, Call::Snapshot(self.snapshots.last()));
+                let last_old = self.wal.last_old_entry(self.identity.partition);
+                self.outbox.send(group, Call::Snapshot(self.snapshots.last(), last_old));
             }
             Err(error) => tracing::warn!(partition = self.identity.partition.0, %error, "a snapshot was not made"),
         }

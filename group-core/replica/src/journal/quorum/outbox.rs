@@ -26,7 +26,10 @@ pub(super) enum Call {
     HandOver(u64),
     /// There is a new durable snapshot: what it holds may be purged. When the group is just looking at the one before it
     /// misses this one; then it learns of it with the next.
-    Snapshot(Option<LogId>),
+    ///
+    /// With it comes the last entry that keeps an old file of the log. Up to there nothing is kept for other replicas: the last
+    /// thousand entries of a quiet partition could keep a thousand files that busy ones have filled.
+    Snapshot(Option<LogId>, Option<braid_types::LogIndex>),
 }
 
 /// Calls on their way to a Raft group.
@@ -81,12 +84,12 @@ impl Outbox {
     }
 }
 
-/// Nobody else can need what the group keeps for others beside its snapshot.
-async fn purge(group: Arc<Group>, last: Option<LogId>) {
+/// Gives up what the group keeps for others beside its snapshot, as far as `upto`.
+async fn purge(group: Arc<Group>, last: Option<LogId>, upto: u64) {
     let waiting = group.wait(Some(Duration::from_millis(SNAPSHOT_KNOWN_MS)));
     let known = waiting.metrics(|metrics| metrics.snapshot >= last, "a snapshot is known").await;
     if let Ok(Some(snapshot)) = known.map(|metrics| metrics.snapshot) {
-        drop(group.trigger().purge_log(snapshot.index).await);
+        drop(group.trigger().purge_log(snapshot.index.min(upto)).await);
     }
 }
 
@@ -95,9 +98,12 @@ async fn make(group: Arc<Group>, call: Call) {
     match call {
         Call::Propose(proposed, responder) => drop(group.client_write_ff(proposed, Some(responder)).await),
         Call::HandOver(to) => drop(group.trigger().transfer_leader(to).await),
-        Call::Snapshot(last) => {
-            if group.trigger().snapshot().await.is_ok() && Seats::of(&group).is_alone() {
-                tokio::spawn(purge(group, last));
+        Call::Snapshot(last, last_old) => {
+            let upto = if Seats::of(&group).is_alone() { Some(u64::MAX) } else { last_old.map(|index| index.0) };
+            if group.trigger().snapshot().await.is_ok()
+                && let Some(upto) = upto
+            {
+                tokio::spawn(purge(group, last, upto));
             }
         }
     }

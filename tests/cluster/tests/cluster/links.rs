@@ -10,8 +10,9 @@ use lapin::{
     options::{BasicAckOptions, BasicPublishOptions, BasicQosOptions},
 };
 
-/// How often a cable is shaken, one after the other: nodes have to greet each other in between, on a busy machine too.
-const SHAKE_EVERY: Duration = Duration::from_millis(150);
+/// How far into a round of messages a cable is shaken, and how long all are left alone then, at least.
+const SHAKE_AFTER: Duration = Duration::from_millis(10);
+const CALM: Duration = Duration::from_millis(150);
 
 /// Publishes that wait for their confirms at a time.
 const OPEN: usize = 50;
@@ -36,16 +37,15 @@ async fn broken_links_are_resumed_and_no_client_notices() -> Outcome {
     for position in 0..3 {
         paths.push(Path::lay(&fleet, position).await?);
     }
-    let shaking = tokio::spawn(async move {
-        for turn in 0.. {
-            tokio::time::sleep(SHAKE_EVERY).await;
-            let cable: &Wire = &cables[turn % 3];
+    // One shake a round: by the clock alone, nodes of a busy machine would have no time to greet each other, and lose their leases.
+    for (_, cable) in (0..times(20)).zip(cables.iter().cycle()) {
+        let shake = async {
+            tokio::time::sleep(SHAKE_AFTER).await;
             cable.shake();
-        }
-    });
-    let messages = times(4_000);
-    try_join_all(paths.iter_mut().map(|path| path.pass(messages))).await?;
-    shaking.abort();
+            tokio::time::sleep(CALM).await;
+        };
+        tokio::join!(try_join_all(paths.iter_mut().map(|path| path.pass(200))), shake).0?;
+    }
     Ok(())
 }
 

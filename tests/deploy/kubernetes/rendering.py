@@ -37,6 +37,10 @@ GOOD = {
     "an address in the certificate": {"tls": {"names": ["192.0.2.7", "mq.example.org"]}},
 }
 
+PAGE = (CHART.parents[2] / "docs/kubernetes.md").read_text()
+for number, block in enumerate(re.findall(r"```yaml[^\n]*\n(.*?)```", PAGE, re.DOTALL), 1):
+    GOOD[f"example {number} of docs/kubernetes.md"] = yaml.safe_load(block)
+
 BAD = {
     "a number in words": {"replicas": "three"},
     "no node": {"replicas": 0},
@@ -73,7 +77,7 @@ def check(values):
                 kubernetes_validate.validate(found, version, strict=True)
             except Exception as error:  # noqa: BLE001  (it has many kinds, and each says what is wrong)
                 return f"{found['kind']} {found['metadata']['name']}, Kubernetes {version}: {error}"
-    return unknown_settings(objects) or wrong_users(objects, values)
+    return unknown_settings(objects) or wrong_users(objects, values) or wrong_rules(objects, values)
 
 
 def refused(values):
@@ -104,6 +108,16 @@ def unknown_settings(objects):
     names = [variable["name"] for variable in nodes["spec"]["template"]["spec"]["containers"][0]["env"]]
     unknown = [name for name in names if name.startswith("BRAIDMQ_") and name not in known]
     return f"the broker does not know {unknown}" if unknown else None
+
+
+def wrong_rules(objects, values):
+    """The alerts are those of the plain file, about the nodes of this release alone."""
+    if not values.get("monitoring", {}).get("rules"):
+        return None
+    (rules,) = (found["spec"] for found in objects if found["kind"] == "PrometheusRule")
+    plain = yaml.safe_load((CHART / "files/alerts.yaml").read_text())
+    restored = re.sub(r'namespace="[^"]*",service="mq-braidmq-nodes"', 'job="braidmq"', str(rules))
+    return None if "job=" not in str(rules) and restored == str(plain) else f"the alerts became {rules}"
 
 
 def wrong_users(objects, values):

@@ -133,7 +133,8 @@ async fn all_clients_reach_each_other_in_tls_and_in_web_sockets() -> Outcome {
 /// The commands of docs/security.md that lead from nothing to a node with TLS and two users.
 fn commands() -> Result<Vec<Vec<String>>, Failure> {
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/security.md"))?;
-    let block = page.split("```sh five\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap_or_default();
+    let fence = "```sh by=tests/conformance/tests/secured.rs\n";
+    let block = page.split(fence).nth(1).and_then(|rest| rest.split("```").next()).unwrap_or_default();
     let words = |line: &str| line.split_whitespace().skip(1).map(|word| word.trim_matches('\'').to_owned()).collect();
     Ok(block.lines().map(words).collect())
 }

@@ -18,7 +18,7 @@ use axum::{
 };
 
 use base64::{Engine, engine::general_purpose::STANDARD};
-use braid_service::Stranger;
+use braid_service::{Actor, Stranger};
 
 use super::{failure::Failure, limits, users::Users};
 
@@ -34,16 +34,20 @@ struct Login {
 /// Lets the request through, or says why not.
 pub(super) async fn admit(State(users): State<Arc<dyn Users>>, request: Request, next: Next) -> Response {
     let is_let_in = match look_at(&request) {
-        Ok(None) => Ok(()),
+        Ok(None) => Ok(String::from("(this machine)")),
         Ok(Some(Login { user, password, stranger, only_looks })) => {
-            let may = users.may_administer(user, password, stranger, only_looks).await;
-            if may { Ok(()) } else { Err(Failure::unauthorized()) }
+            let may = users.may_administer(user.clone(), password, stranger, only_looks).await;
+            if may { Ok(user) } else { Err(Failure::unauthorized()) }
         }
         Err(failure) => Err(failure),
     };
     let mut response = match is_let_in {
         Err(failure) => failure.into_response(),
-        Ok(()) => next.run(request).await,
+        Ok(user) => {
+            let peer =
+                request.extensions().get::<Stranger>().map(|stranger| stranger.peer.to_string()).unwrap_or_default();
+            Actor { user, peer }.does(next.run(request)).await
+        }
     };
     response.headers_mut().insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     response
@@ -62,17 +66,44 @@ fn look_at(request: &Request) -> Result<Option<Login>, Failure> {
     // Who is at the other end of its connection.
     let Some(stranger) = request.extensions().get::<Stranger>() else { return Err(Failure::unauthorized()) };
     if let Some((user, password)) = shown(request) {
+        check_browser(request, &user).map_err(Failure::forbidden)?;
         return Ok(Some(Login { user, password, stranger: stranger.clone(), only_looks: request.method().is_safe() }));
     }
     if !stranger.is_here() {
         return Err(Failure::unauthorized());
     }
-    let names_here = request.headers().get(HOST).is_none_or(|host| host.to_str().is_ok_and(names_this_machine));
-    if names_here { Ok(None) } else { Err(Failure::forbidden("the Host header must be localhost or an IP address")) }
+    if names_here(request) {
+        Ok(None)
+    } else {
+        Err(Failure::forbidden("the Host header must be localhost or an IP address"))
+    }
+}
+
+/// A page of another site must not use a password that the browser remembers, nor that of `guest`, which everybody knows.
+pub(super) fn check_browser(request: &Request, user: &str) -> Result<(), &'static str> {
+    let header = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
+    let is_foreign = match header("sec-fetch-site") {
+        Some(site) => site != "same-origin",
+        None => header("origin").is_some_and(|origin| origin.split_once("://").map(|(_, host)| host) != header("host")),
+    };
+    if is_foreign && !request.method().is_safe() {
+        return Err("pages of other sites change nothing here");
+    }
+    let is_here = request.extensions().get::<Stranger>().is_some_and(Stranger::is_here);
+    let is_browser =
+        header("user-agent").is_some_and(|agent| agent.starts_with("Mozilla/")) || header("accept-language").is_some();
+    if user == "guest" && is_here && is_browser && !names_here(request) {
+        return Err("as guest, name this machine localhost or by its IP address");
+    }
+    Ok(())
+}
+
+fn names_here(request: &Request) -> bool {
+    request.headers().get(HOST).is_none_or(|host| host.to_str().is_ok_and(names_this_machine))
 }
 
 /// User and password, if the request has them.
-fn shown(request: &Request) -> Option<(String, String)> {
+pub(super) fn shown(request: &Request) -> Option<(String, String)> {
     let encoded = request.headers().get(AUTHORIZATION)?.to_str().ok()?.strip_prefix("Basic ")?;
     let shown = String::from_utf8(STANDARD.decode(encoded.trim()).ok()?).ok()?;
     shown.split_once(':').map(|(user, password)| (user.to_owned(), password.to_owned()))

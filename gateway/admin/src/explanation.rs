@@ -11,14 +11,15 @@ use braid_types::{Filter, FilterLevel, Protocol};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    document::GroupDocument,
+    document::{GroupDocument, MemberDocument},
     failure::Failure,
     groups::json,
     inspect::{Inspect, Named},
+    limits::HELD_LONG_MS,
 };
 
 /// What is told of a name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ExplanationDocument {
     /// The groups that it means: the declared one, and those of shared subscriptions, one for each filter.
     pub groups: Vec<ExplainedDocument>,
@@ -27,7 +28,7 @@ pub struct ExplanationDocument {
 }
 
 /// One group, and what is to be said of it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ExplainedDocument {
     /// The group.
     pub group: GroupDocument,
@@ -53,7 +54,7 @@ pub(super) async fn show(
     json(&explain(named))
 }
 
-fn explain(named: Vec<Named>) -> ExplanationDocument {
+pub(crate) fn explain(named: Vec<Named>) -> ExplanationDocument {
     let filters: Vec<&Filter> = named.iter().filter_map(|one| one.filter.as_ref()).collect();
     let mut findings = Vec::new();
     for (position, one) in filters.iter().enumerate() {
@@ -93,8 +94,9 @@ fn of_group(group: &GroupDocument, bindings: &[String]) -> Vec<String> {
     if group.members.is_empty() {
         findings.push("it has no members: nobody consumes from it".to_owned());
     }
-    let is_idle = |member: &&crate::MemberDocument| member.skipped.is_some();
+    let is_idle = |member: &&MemberDocument| member.skipped.is_some();
     let skipped = group.members.iter().filter(is_idle).count();
+    findings.extend(group.members.iter().filter_map(held_for_long));
     if group.delayed > 0 {
         findings.push(format!("{} for the next try", messages(group.delayed)));
     }
@@ -113,6 +115,15 @@ fn of_group(group: &GroupDocument, bindings: &[String]) -> Vec<String> {
     };
     findings.push(waiting);
     findings
+}
+
+/// Says so if a member has held a message for longer than most work takes.
+pub(crate) fn held_for_long(member: &MemberDocument) -> Option<String> {
+    let MemberDocument { protocol, label, peer, unacked, held_ms, .. } = member;
+    (*held_ms >= HELD_LONG_MS && !peer.is_empty()).then(|| {
+        let seconds = held_ms / 1_000;
+        format!("{protocol} consumer '{label}' at {peer} holds {unacked} unacknowledged, the oldest for {seconds} s")
+    })
 }
 
 fn messages(count: u64) -> String {
@@ -161,6 +172,7 @@ mod tests {
 
     fn group(ready: u64, unacked: u64, skipped: &[Option<&str>]) -> GroupDocument {
         let member = |skipped: &Option<&str>| MemberDocument {
+            held_ms: 0,
             protocol: "amqp".to_owned(),
             node: 1,
             connection: 1,
@@ -185,6 +197,7 @@ mod tests {
             delayed: 0,
             unacked,
             members: skipped.iter().map(member).collect(),
+            ..GroupDocument::default()
         }
     }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use braid_broker::{Figures, GroupListing, PartitionHandle, Seats, Statistics};
 use braid_catalog::{GroupKind, GroupRow, NodeState, Replicas, Rights, StorageClass};
-use braid_service::{Node, Secret, Stranger, show, shown_session};
+use braid_service::{Deed, Node, Secret, Stranger, show, shown_session};
 use braid_types::{Filter, GroupId, PartitionId, PartitionKind};
 use bytes::Bytes;
 
@@ -35,13 +35,18 @@ pub struct Inspection {
 impl Inspection {
     /// A view of a node that takes no clients yet.
     #[must_use]
-    pub fn new(node: Arc<Node>) -> Self {
-        Self { node, is_ready: AtomicBool::new(false), pulse: Pulse::new() }
+    pub fn new(node: Arc<Node>, connections_max: usize) -> Self {
+        Self { node, is_ready: AtomicBool::new(false), pulse: Pulse::new(connections_max as u64) }
     }
 
     /// The node listens at `address`; `name` is that of the setting.
     pub fn note_listener(&self, name: &str, address: std::net::SocketAddr) {
         self.pulse.note_listener(name, address);
+    }
+
+    /// The certificate that clients get from now on ends at that time, in seconds since the Unix epoch.
+    pub fn note_certificate(&self, ends_at_s: u64) {
+        self.pulse.note_certificate(ends_at_s);
     }
 
     pub(crate) fn pulse(&self) -> &Pulse {
@@ -207,14 +212,9 @@ fn queue(vhost: &[u8], name: &[u8], node: u64, filter: Filter, member: MemberDoc
         name: show(name).into_owned(),
         kind: "queue".to_owned(),
         class: "direct".to_owned(),
-        partition: 0,
         leader: node,
-        epoch: 0,
-        is_away: false,
-        ready: 0,
-        delayed: 0,
-        unacked: 0,
         members: vec![member],
+        ..GroupDocument::default()
     };
     Named { group, bindings: vec![text(&filter)], filter: Some(filter), is_replaced: false }
 }
@@ -242,6 +242,15 @@ impl Inspect for Inspection {
 }
 
 impl Inspection {
+    /// A change of a node, which the chronicle hears of when it is made.
+    fn noted<'a>(&'a self, action: &'static str, node: u64, change: Change<'a>) -> Change<'a> {
+        Box::pin(async move {
+            change.await?;
+            self.node.chronicle().note(Deed::new(action, b"", format!("node {node}").as_bytes())).await;
+            Ok(())
+        })
+    }
+
     async fn cluster_document(&self) -> ClusterDocument {
         let (nodes, members) = self.node.cluster().nodes();
         let seats = self.node.cluster().seats().await;
@@ -345,15 +354,15 @@ impl Cluster for Inspection {
     }
 
     fn drain(&self) -> Change<'_> {
-        Box::pin(self.node.cluster().drain())
+        self.noted("node.drained", self.node.broker().node(), Box::pin(self.node.cluster().drain()))
     }
 
     fn leave(&self, is_stopped_later: bool) -> Change<'_> {
-        Box::pin(self.node.cluster().leave(is_stopped_later))
+        self.noted("node.left", self.node.broker().node(), Box::pin(self.node.cluster().leave(is_stopped_later)))
     }
 
     fn forget(&self, node: u64, with_queues: bool) -> Change<'_> {
-        Box::pin(self.node.cluster().forget(node, with_queues))
+        self.noted("node.forgotten", node, Box::pin(self.node.cluster().forget(node, with_queues)))
     }
 }
 

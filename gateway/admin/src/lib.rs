@@ -1,6 +1,6 @@
-//! The HTTP side of a node: `/healthz`, `/metrics`, and groups and users as JSON under `/v1`.
+//! The HTTP side of a node: `/healthz`, `/metrics`, our own API under `/v1`, RabbitMQ's under `/api`, and the console.
 //!
-//! It only looks, except for users and nodes: who may log in, and who belongs to the cluster, is changed here. Connections come from a listener of their own or, already accepted
+//! Connections come from a listener of their own or, already accepted
 //! and partly read, from the one port; both count against the same limit.
 //!
 //! Invariants: (1) what `/v1` tells is told to this machine, and to users with a tag for it; (2) every error
@@ -10,7 +10,10 @@
 
 mod admission;
 mod cluster;
+mod console;
+mod dead_letters;
 mod definitions;
+mod diagnosis;
 mod document;
 mod explanation;
 mod failure;
@@ -62,6 +65,7 @@ use tokio::{
 pub use admission::names_this_machine;
 pub use cluster::{Cluster, ClusterDocument, NodeDocument};
 pub use definitions::Definitions;
+pub use diagnosis::{Diagnosis, Finding, Severity, Summary};
 pub use document::{GroupDocument, GroupsDocument, MemberDocument};
 pub use explanation::{ExplainedDocument, ExplanationDocument};
 pub use grant_documents::{
@@ -126,6 +130,7 @@ impl HttpService {
             .merge(of_users)
             .merge(of_grants)
             .merge(of_cluster)
+            .merge(console::routes())
             .fallback(|| async { Failure::not_found("there is no such page") })
             .method_not_allowed_fallback(|| async { Failure::method_not_allowed() })
             .layer(DefaultBodyLimit::max(usize::try_from(limits::BODY_BYTES_MAX).unwrap_or(usize::MAX)))

@@ -47,3 +47,42 @@ pub(crate) const MESSAGES_AT_ONCE_MAX: usize = 1_000;
 
 /// How long a listing waits for the tasks of connections, in milliseconds: less than other nodes wait for the listing.
 pub(crate) const REPORT_MS: u64 = 1_500;
+
+/// Time after which one request moves no further message, in milliseconds: its caller shows progress, and asks again.
+pub(crate) const MOVE_MS: u64 = 1_000;
+
+/// Lines of the chronicle that one request gets, at most.
+pub(crate) const EVENTS_MAX: usize = 1_000;
+
+/// Groups that are named as the origins of one group's dead letters.
+pub(crate) const DEAD_LETTER_ORIGINS_MAX: usize = 20;
+
+/// A member that holds a message for so long is named, in milliseconds.
+pub(crate) const HELD_LONG_MS: u64 = 10_000;
+
+/// Findings of one check that are told; the others are counted.
+pub(crate) const FINDINGS_PER_CHECK_MAX: usize = 5;
+
+/// Bindings that are compared with what was published, and filters of each node.
+pub(crate) const COMPARED_FILTERS_MAX: usize = 1_000;
+
+/// Bytes of such a filter: longer ones are passed over.
+pub(crate) const COMPARED_FILTER_BYTES_MAX: usize = 255;
+
+/// Disk, memory and open files are nearly used up at so many percent.
+pub(crate) const NEARLY_FULL_PERCENT: u64 = 90;
+
+/// A disk with so many free bytes is not nearly full, however large it is.
+pub(crate) const DISK_PLENTY_BYTES: u64 = 20 << 30;
+
+/// Clocks that differ by more are named, in milliseconds.
+pub(crate) const CLOCKS_APART_MS: u64 = 2_000;
+
+/// A certificate that ends in so many days is named.
+pub(crate) const CERTIFICATE_ENDS_SOON_DAYS: u64 = 14;
+
+/// A replica lags that is so many entries behind. A healthy one under full load is some dozens behind.
+pub(crate) const LAG_ENTRIES_MIN: u64 = 200;
+
+/// A group grows that has so many messages, and takes in more than it hands out.
+pub(crate) const BACKLOG_MESSAGES_MIN: u64 = 10_000;

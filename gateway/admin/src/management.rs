@@ -14,9 +14,12 @@ mod client_document;
 mod clients;
 mod exchanges;
 mod figures;
+mod groups;
 mod inquiry;
 mod listing;
 mod messages;
+mod moves;
+mod oversight;
 mod overview;
 mod people;
 mod policies;
@@ -41,9 +44,9 @@ use braid_service::Node;
 use braid_types::Traffic;
 
 use self::view::Management;
-use crate::Inspection;
+use crate::{Inspection, admission, users::Users};
 
-/// All pages below `/api`.
+/// All pages below `/api`, and those of `/v1` that ask all nodes.
 pub(crate) fn routes(node: &Arc<Node>, inspection: &Arc<Inspection>) -> Router {
     let management = Management::new(node, inspection);
     management.answer_others();
@@ -60,10 +63,13 @@ pub(crate) fn routes(node: &Arc<Node>, inspection: &Arc<Inspection>) -> Router {
         .merge(of_people())
         .fallback(trouble::no_page)
         .method_not_allowed_fallback(trouble::no_method)
+        .layer(middleware::map_response(trouble::in_json))
         .layer(admit.clone());
+    let admit_overseers = middleware::from_fn_with_state(Arc::clone(inspection) as Arc<dyn Users>, admission::admit);
     Router::new()
         .nest("/api", pages)
-        .route("/metrics/{endpoint}", get(overview::metrics).layer(admit))
+        .merge(oversight::routes().route_layer(admit_overseers))
+        .route("/metrics/{endpoint}", get(overview::metrics).layer((admit, middleware::map_response(trouble::in_json))))
         .with_state(management)
 }
 
@@ -112,6 +118,9 @@ fn of_broker() -> Router<Management> {
 fn of_queues() -> Router<Management> {
     let (to_queue, to_exchange) = ("/bindings/{vhost}/e/{source}/q/{name}", "/bindings/{vhost}/e/{source}/e/{name}");
     Router::new()
+        .route("/braidmq/groups", get(groups::page))
+        .route("/braidmq/groups/{vhost}/{name}", get(groups::one))
+        .route("/braidmq/groups/{vhost}/{name}/move", post(moves::run))
         .route("/queues", get(queues::all))
         .route("/queues/detailed", get(queues::all))
         .route("/queues/{vhost}", get(queues::of_vhost))

@@ -173,6 +173,7 @@ impl Cluster for FakeCluster {
 
 fn group(vhost: &str, name: &str) -> GroupListing {
     let member = MemberListing {
+        held_ms: 0,
         protocol: "mqtt".into(),
         node: 1,
         connection: 9,

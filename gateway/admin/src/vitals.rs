@@ -8,7 +8,7 @@ use std::time::Instant;
 use braid_broker::Counters;
 use braid_catalog::Catalog;
 use braid_service::{Node, show};
-use braid_types::{Act, HeaderValue};
+use braid_types::{Act, HeaderValue, Traffic};
 use serde::{Deserialize, Serialize};
 
 use crate::process::{open_files, open_files_max, resident_bytes};
@@ -31,9 +31,19 @@ pub(crate) struct Vitals {
     /// By RabbitMQ's name for the protocol.
     pub(crate) listeners: Vec<(String, SocketAddr)>,
     pub(crate) connections: u64,
+    pub(crate) connections_max: u64,
     pub(crate) channels: u64,
     pub(crate) messages: Counts,
     pub(crate) churn: Counts,
+    /// Of the certificate that clients get, if there is one.
+    pub(crate) certificate_ends_at_s: Option<u64>,
+}
+
+impl Vitals {
+    /// How much one of the counts of messages grew in the last stretch of time.
+    pub(crate) fn lately(&self, name: &str) -> u64 {
+        self.messages.get(name).map_or(0, |(_, lately)| *lately)
+    }
 }
 
 /// The fields of `/api/nodes`.
@@ -58,14 +68,22 @@ pub(crate) struct Resources {
 #[derive(Debug)]
 pub(crate) struct Pulse {
     started_at: Instant,
+    connections_max: u64,
     listeners: Mutex<Vec<(String, SocketAddr)>>,
     /// Each counter at the last beat, and what it had grown by then.
     beaten: Mutex<Counts>,
+    certificate_ends_at_s: Mutex<Option<u64>>,
 }
 
 impl Pulse {
-    pub(crate) fn new() -> Self {
-        Self { started_at: Instant::now(), listeners: Mutex::default(), beaten: Mutex::default() }
+    pub(crate) fn new(connections_max: u64) -> Self {
+        Self {
+            connections_max,
+            started_at: Instant::now(),
+            listeners: Mutex::default(),
+            beaten: Mutex::default(),
+            certificate_ends_at_s: Mutex::default(),
+        }
     }
 
     /// The node listens at `address`; `name` is that of the setting.
@@ -79,6 +97,10 @@ impl Pulse {
             same => same,
         };
         lock(&self.listeners).push((protocol.to_owned(), address));
+    }
+
+    pub(crate) fn note_certificate(&self, ends_at_s: u64) {
+        *lock(&self.certificate_ends_at_s) = Some(ends_at_s);
     }
 
     /// A stretch of time has ended.
@@ -97,7 +119,7 @@ impl Pulse {
             mem_used: resident_bytes().unwrap_or(0),
             mem_limit: memory.limit_bytes() as u64,
             mem_alarm: memory.is_blocked() && !memory.is_disk_full(),
-            disk_free: node.cluster().disk_free_bytes().unwrap_or(0),
+            disk_free: node.cluster().disk_size_and_free_bytes().unwrap_or_default().1,
             disk_free_alarm: memory.is_disk_full(),
             fd_used: open_files().unwrap_or(0),
             fd_total: open_files_max().unwrap_or(0),
@@ -112,12 +134,19 @@ impl Pulse {
             node: node.broker().node(),
             resources,
             listeners: lock(&self.listeners).clone(),
+            certificate_ends_at_s: *lock(&self.certificate_ends_at_s),
             connections: counters.connections_open.get(),
+            connections_max: self.connections_max,
             channels: counters.of(Act::ChannelOpened).saturating_sub(counters.of(Act::ChannelClosed)),
             messages: messages(counters).map(with_growth).into(),
             churn: churn(counters).map(with_growth).into(),
         }
     }
+}
+
+/// The rate of what came in the last stretch of time.
+pub(crate) fn per_s(lately: u64) -> f64 {
+    lately as f64 * 1_000.0 / Traffic::STRETCH_MS as f64
 }
 
 /// As RabbitMQ names its nodes: what stands before the `@` is the product, behind it the place.

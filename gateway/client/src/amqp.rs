@@ -4,6 +4,7 @@ mod consume;
 mod frame;
 mod handshake;
 mod partial;
+mod relay;
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -40,6 +41,8 @@ pub struct AmqpClient<S> {
     partial: Option<Partial>,
     /// Greatest delivery tag that was seen.
     last_tag: u64,
+    /// Messages that were relayed on the channel.
+    relayed: u64,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> AmqpClient<S> {
@@ -55,6 +58,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AmqpClient<S> {
             heartbeat: Duration::from_millis(limits::KEEPALIVE_MS),
             partial: None,
             last_tag: 0,
+            relayed: 0,
         };
         super::in_time("AMQP handshake", limits::CONNECT_TIMEOUT_MS, client.shake_hands(login, vhost)).await?;
         Ok(client)
@@ -156,7 +160,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AmqpClient<S> {
     }
 
     /// Sends a method and waits for its answer. Deliveries that come before it are passed over; their tags are kept.
-    async fn call<A: Method>(&mut self, method: &impl Method) -> Result<A, ClientError> {
+    ///
+    /// # Errors
+    /// The server refuses, or the connection broke.
+    pub async fn call<A: Method>(&mut self, method: &impl Method) -> Result<A, ClientError> {
         self.send(method).await?;
         super::in_time("AMQP method", limits::ANSWER_TIMEOUT_MS, async {
             loop {

@@ -15,6 +15,25 @@ pub struct Answer {
     pub body: Bytes,
 }
 
+impl Answer {
+    /// The body of a good answer.
+    ///
+    /// # Errors
+    /// The status is no success: the reason, as BraidMQ or RabbitMQ words it.
+    pub fn into_body(self) -> Result<Bytes, ClientError> {
+        if matches!(self.status, 200..=299) {
+            return Ok(self.body);
+        }
+        let document: serde_json::Value = serde_json::from_slice(&self.body).unwrap_or_default();
+        let reason = ["/error/message", "/reason"].into_iter().find_map(|place| document.pointer(place)?.as_str());
+        let reason = reason.map_or_else(
+            || format!("the node answers {} {:.200}", self.status, String::from_utf8_lossy(&self.body).trim()),
+            str::to_owned,
+        );
+        Err(ClientError::Refused { code: Some(self.status), reason })
+    }
+}
+
 /// What a server is asked.
 #[derive(Clone, Copy)]
 pub struct Request<'a> {

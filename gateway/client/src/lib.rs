@@ -1,4 +1,4 @@
-//! Small clients for `braidmq pub`, `sub` and `group`: one connection, one thing done on it, a clean end.
+//! Small clients for `braidmq pub`, `sub`, `group` and `migrate`: one connection, one thing done on it, a clean end.
 //!
 //! They speak each protocol as any client does (confirms, acknowledgements, keepalive) and know nothing of BraidMQ, so
 //! they work with other brokers too. They are no libraries: no reconnecting, one subscription, one channel.
@@ -24,6 +24,7 @@ mod wire;
 
 use std::{future::Future, time::Duration};
 
+use braid_types::{Message, Protocol};
 use bytes::Bytes;
 
 pub use destination::{Destination, Stream, connect};
@@ -69,6 +70,8 @@ pub struct Received {
     pub body: Bytes,
     /// The server says that somebody may have had it before.
     pub redelivered: bool,
+    /// The same as the server sent it, for whoever relays it to another one.
+    pub verbatim: Message,
     /// What to acknowledge it with.
     receipt: Receipt,
 }
@@ -77,7 +80,14 @@ impl Received {
     /// A message that was settled when it was sent.
     #[must_use]
     pub fn settled(address: &str, headers: Vec<(String, serde_json::Value)>, body: Bytes) -> Self {
-        Self { address: address.to_owned(), headers, body, redelivered: false, receipt: Receipt::None }
+        Self {
+            address: address.to_owned(),
+            headers,
+            verbatim: Message::empty(Protocol::Nats),
+            body,
+            redelivered: false,
+            receipt: Receipt::None,
+        }
     }
 }
 

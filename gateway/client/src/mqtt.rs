@@ -1,4 +1,4 @@
-//! MQTT 5.0: publishes with `QoS` 0, 1 or 2, or holds one subscription, in a session that ends with the connection.
+//! MQTT 5.0: publishes with `QoS` 0, 1 or 2, or holds one subscription.
 
 mod packet;
 mod subscribe;
@@ -12,7 +12,8 @@ use braid_mqtt::{
     ReasonCode, Version,
     packet::{Answer, acknowledge, kind},
 };
-use bytes::BytesMut;
+use braid_types::Message;
+use bytes::{Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::{ClientError, Login, Outgoing, Published, Received, limits, wire::Wire};
@@ -41,6 +42,19 @@ impl<S: AsyncRead + AsyncWrite + Unpin> MqttClient<S> {
     /// # Errors
     /// The server refuses the login, or speaks something else.
     pub async fn connect(stream: S, login: &Login, receive_maximum: u16) -> Result<Self, ClientError> {
+        Self::resume(stream, login, ("", 0), receive_maximum).await
+    }
+
+    /// The same with a session that has a name, and outlives the connection by so many seconds.
+    ///
+    /// # Errors
+    /// As [`MqttClient::connect`].
+    pub async fn resume(
+        stream: S,
+        login: &Login,
+        session: (&str, u32),
+        receive_maximum: u16,
+    ) -> Result<Self, ClientError> {
         let mut client = Self {
             wire: Wire::new(stream),
             ping_interval: Duration::from_millis(limits::KEEPALIVE_MS),
@@ -49,7 +63,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> MqttClient<S> {
             pending: VecDeque::new(),
         };
         super::in_time("MQTT handshake", limits::CONNECT_TIMEOUT_MS, async {
-            client.wire.write(&packet::connect(login, KEEPALIVE_S, receive_maximum)?).await?;
+            client.wire.write(&packet::connect(login, session, KEEPALIVE_S, receive_maximum)?).await?;
             // What another protocol begins with may look like the head of a long packet: nothing to wait for.
             while client.wire.input.is_empty() {
                 client.wire.fill().await?;
@@ -132,6 +146,31 @@ impl<S: AsyncRead + AsyncWrite + Unpin> MqttClient<S> {
             published.unmatched += u64::from(answer.reason == ReasonCode::NO_MATCHING_SUBSCRIBERS);
         }
         Ok(published)
+    }
+
+    /// Publishes messages as another server sent them, with `QoS` 1 at most. Returns the topics of those that were refused, and why.
+    ///
+    /// # Errors
+    /// The connection broke.
+    pub async fn relay(&mut self, messages: &[Message]) -> Result<Vec<(Bytes, ClientError)>, ClientError> {
+        let mut refused = Vec::new();
+        for some in messages.chunks(limits::UNCONFIRMED_MAX.min(self.receive_maximum.max(1).into())) {
+            let (mut out, mut open) = (BytesMut::new(), BTreeMap::new());
+            for (id, message) in (1..).zip(some) {
+                out.extend_from_slice(&packet::verbatim(&Message { qos: message.qos.min(1), ..message.clone() }, id)?);
+                open.extend((message.qos > 0).then_some((id, &message.key)));
+            }
+            self.wire.write(&out).await?;
+            while !open.is_empty() {
+                if let Packet::Answer(answer) = self.next_packet().await?
+                    && answer.kind == kind::PUBACK
+                    && let Some(topic) = open.remove(&answer.packet_id)
+                {
+                    refused.extend(check(&answer).err().map(|error| (topic.clone(), error)));
+                }
+            }
+        }
+        self.ping().await.map(|()| refused)
     }
 
     /// Disconnects.

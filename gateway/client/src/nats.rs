@@ -4,7 +4,8 @@ mod line;
 
 use std::{collections::VecDeque, time::Duration};
 
-use bytes::{BufMut, BytesMut};
+use braid_types::Message;
+use bytes::{BufMut, Bytes, BytesMut};
 use serde::Deserialize;
 use tokio::io::{AsyncRead, AsyncWrite};
 
@@ -91,6 +92,23 @@ impl<S: AsyncRead + AsyncWrite + Unpin> NatsClient<S> {
         Ok(Published { taken: count, unmatched: 0 })
     }
 
+    /// Publishes messages as another server sent them, and waits until they were read. Returns the subjects of those that are too
+    /// large, and by how much.
+    ///
+    /// # Errors
+    /// The server refuses one, or the connection broke.
+    pub async fn relay(&mut self, messages: &[Message]) -> Result<Vec<(Bytes, ClientError)>, ClientError> {
+        let (mut out, mut refused) = (BytesMut::new(), Vec::new());
+        for message in messages {
+            match line::verbatim(message, self.info.max_payload) {
+                Ok(encoded) => out.extend_from_slice(&encoded),
+                Err(error) => refused.push((message.key.clone(), error)),
+            }
+        }
+        self.wire.write(&out).await?;
+        self.flush().await.map(|()| refused)
+    }
+
     /// Subscribes to `subject`, in queue group `queue` if there is one, for `count` messages if it is limited.
     ///
     /// # Errors
@@ -134,7 +152,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> NatsClient<S> {
             loop {
                 match self.next_line().await? {
                     Line::Pong => return Ok(()),
-                    Line::Message(received) => self.pending.push_back(received),
+                    Line::Message(received) => self.pending.push_back(*received),
                     Line::Info(_) | Line::Error(_) | Line::Ping | Line::Ok => {}
                 }
             }
@@ -183,7 +201,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Subscription for NatsClient<S> {
         }
         loop {
             if let Line::Message(received) = self.next_line().await? {
-                return Ok(received);
+                return Ok(*received);
             }
         }
     }

@@ -3,12 +3,17 @@
 //! `braidmq` alone is `braidmq serve`. Errors of usage end with code 2, failures with 1.
 
 mod authority;
+mod bench;
 mod cert;
 mod cluster;
 mod group;
 mod http_server;
 mod log;
+mod migrate;
+mod oversight;
+mod pair;
 mod permission;
+mod policy;
 mod publish;
 mod serve;
 mod server;
@@ -17,15 +22,19 @@ mod user;
 
 use clap::{Parser, Subcommand};
 
+pub(crate) use bench::Bench;
 pub(crate) use cert::CertCommand;
 pub(crate) use cluster::{ClusterCommand, ClusterForget, ClusterShrink, ClusterStatus};
-pub(crate) use group::{GroupCommand, GroupList, GroupShow, View};
-pub(crate) use http_server::HttpServer;
+pub(crate) use group::{GroupCommand, GroupDeclare, GroupList, GroupMove, GroupShow};
+pub(crate) use http_server::{HttpServer, View};
 pub(crate) use log::LogCommand;
+pub(crate) use migrate::{Brokers, MigrateCommand};
+pub(crate) use oversight::{ConnectionCommand, Doctor, Events, Top};
 pub(crate) use permission::{
     ImportFile, LimitCommand, LimitOf, Patterns, PermissionCommand, PermissionOf, PermissionSet, PermissionTopic,
     VhostCommand, VhostName,
 };
+pub(crate) use policy::{PolicyCommand, PolicyName};
 pub(crate) use publish::{PublishAmqp, PublishCommand, PublishMessage, PublishMqtt, PublishNats};
 pub(crate) use serve::ServeFlags;
 pub(crate) use user::{UserAdd, UserCommand, UserName, UserPassword, UserTags};
@@ -66,7 +75,21 @@ pub(crate) enum ClientCommand {
     /// Subscribe and print what comes, one line per message.
     #[command(name = "sub", subcommand)]
     Subscribe(SubscribeCommand),
-    /// Look at groups: queues and shared subscriptions.
+    /// How the broker is, in a few lines.
+    Status(View),
+    /// The longest or busiest groups, live.
+    Top(Top),
+    /// What is wrong, and what to do.
+    Doctor(Doctor),
+    /// Who changed what, and when.
+    Events(Events),
+    /// List clients, and disconnect them.
+    #[command(subcommand)]
+    Connection(ConnectionCommand),
+    /// Give arguments to all queues whose names match.
+    #[command(subcommand)]
+    Policy(PolicyCommand),
+    /// Look at groups, and change them: queues and shared subscriptions.
     #[command(subcommand)]
     Group(GroupCommand),
     /// Look at the nodes of a cluster, and have one go.
@@ -88,6 +111,16 @@ pub(crate) enum ClientCommand {
     /// Vhosts: each has queues and exchanges of its own.
     #[command(subcommand)]
     Vhost(VhostCommand),
+    /// Move in from a running RabbitMQ, Mosquitto or nats-server, or back.
+    #[command(subcommand)]
+    Migrate(MigrateCommand),
+    /// Measure this broker, or any other.
+    Bench(Bench),
+    /// Print the script that completes these commands in a shell.
+    Completion {
+        /// Which
+        shell: clap_complete::Shell,
+    },
 }
 
 impl Cli {

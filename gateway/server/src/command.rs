@@ -3,17 +3,26 @@
 //! What was asked for goes to standard output, everything else to standard error. A reader that closes the output
 //! early (`| head`) ends the command without a complaint.
 
+mod bench;
 pub(crate) mod cert;
 pub(crate) mod cluster;
+mod connection;
+mod diagnosis;
 mod error;
+mod events;
 pub(crate) mod group;
+mod group_change;
 pub(crate) mod log;
+mod migrate;
 mod node_api;
 mod note;
 pub(crate) mod permission;
+mod policy;
 mod printable;
+mod progress;
 pub(crate) mod publish;
 pub(crate) mod subscribe;
+mod top;
 pub(crate) mod user;
 
 use std::{
@@ -22,7 +31,9 @@ use std::{
     process::ExitCode,
 };
 
-use crate::cli::{CertCommand, ClientCommand, LogCommand};
+use clap::CommandFactory;
+
+use crate::cli::{CertCommand, Cli, ClientCommand, LogCommand};
 
 use error::CommandError;
 use note::note;
@@ -79,6 +90,19 @@ async fn dispatch(command: &ClientCommand, output: &mut impl Write) -> Result<()
     match command {
         ClientCommand::Publish(publish) => publish::run(publish, output).await,
         ClientCommand::Subscribe(subscribe) => subscribe::run(subscribe, output).await,
+        ClientCommand::Status(view) => diagnosis::status(view, output).await,
+        ClientCommand::Doctor(doctor) => diagnosis::doctor(doctor, output).await,
+        ClientCommand::Top(top) => top::run(top, output).await,
+        ClientCommand::Events(events) => events::run(events, output).await,
+        ClientCommand::Connection(connection) => connection::run(connection, output).await,
+        ClientCommand::Policy(policy) => policy::run(policy, output).await,
+        ClientCommand::Migrate(migrate) => Box::pin(migrate::run(migrate, output)).await,
+        ClientCommand::Bench(bench) => bench::run(bench, output),
+        ClientCommand::Completion { shell } => {
+            let mut script = Vec::new();
+            clap_complete::generate(*shell, &mut Cli::command(), "braidmq", &mut script);
+            Ok(output.write_all(&script)?)
+        }
         ClientCommand::Group(group) => group::run(group, output).await,
         ClientCommand::Cluster(cluster) => cluster::run(cluster, output).await,
         ClientCommand::User(user) => user::run(user, output).await,

@@ -35,7 +35,8 @@ pub(crate) use error::ConfigError;
 pub(crate) use log_level::LogFormat;
 pub(crate) use origin::Origin;
 pub(crate) use sections::{
-    Access, Amqp, Cluster, Detect, Groups, Limits, Listen, Log, Mqtt, Nats, Node, OAuth, Proxy, Storage, Tls, WebSocket,
+    Access, Amqp, Cluster, Detect, Groups, Limits, Listen, Log, Mqtt, Nats, Node, OAuth, Proxy, Storage, Tls, Traces,
+    WebSocket,
 };
 pub(crate) use setting::Mismatch;
 pub(crate) use users::ConfiguredUser;
@@ -58,6 +59,8 @@ pub(crate) struct Config {
     pub(crate) tls: Tls,
     /// `[access]`
     pub(crate) access: Access,
+    /// `[traces]`
+    pub(crate) traces: Traces,
     /// `[oauth]`
     pub(crate) oauth: OAuth,
     /// `[proxy]`
@@ -171,12 +174,13 @@ impl Config {
     /// Every key with its section, in the order of the sample file.
     #[must_use]
     pub(crate) fn keys() -> Vec<String> {
-        let sections: [(&str, &[&str]); 16] = [
+        let sections: [(&str, &[&str]); 17] = [
             ("", Node::KEYS),
             ("listen.", Listen::KEYS),
             ("tls.", Tls::KEYS),
             ("access.", Access::KEYS),
             ("oauth.", OAuth::KEYS),
+            ("traces.", Traces::KEYS),
             ("proxy.", Proxy::KEYS),
             ("websocket.", WebSocket::KEYS),
             ("cluster.", Cluster::KEYS),
@@ -202,6 +206,7 @@ impl Config {
             "cluster" => self.cluster.set(key, given),
             "tls" => self.tls.set(key, given),
             "access" => self.access.set(key, given),
+            "traces" => self.traces.set(key, given),
             "oauth" => self.oauth.set(key, given),
             "proxy" => self.proxy.set(key, given),
             "websocket" => self.websocket.set(key, given),
@@ -246,6 +251,14 @@ impl Config {
             }
             _ if self.oauth.lacks_something() => {
                 ("oauth.issuer", "is needed for tokens, and so are oauth.audience and oauth.user_claim")
+            }
+            _ if self
+                .traces
+                .endpoint
+                .text()
+                .is_some_and(|url| !url.starts_with("http://") && !url.starts_with("https://")) =>
+            {
+                ("traces.endpoint", "has to be a URL, such as http://localhost:4318/v1/traces")
             }
             _ if self.oauth.trusts_the_way() => {
                 ("oauth.keys_url", "has to begin with https://: whoever is on the way could change the keys")

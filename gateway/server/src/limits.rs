@@ -71,3 +71,15 @@ pub(crate) const PROXY_LOOK_MS: u64 = 10;
 
 /// Addresses that are remembered because they spoke NATS last on the one port.
 pub(crate) const GREETED_MAX: usize = 10_000;
+
+/// Time that a collector of spans has to answer, in milliseconds.
+pub(crate) const COLLECTOR_TIMEOUT_MS: u64 = 5_000;
+
+/// Bytes of its answer.
+pub(crate) const COLLECTOR_ANSWER_BYTES_MAX: u64 = 64 * 1024;
+
+/// Time that a port has to take a connection of `braidmq doctor`, in milliseconds.
+pub(crate) const PORT_PROBE_MS: u64 = 2_000;
+
+/// `braidmq doctor` names a clock that is so far from the node's, in milliseconds.
+pub(crate) const CLOCK_APART_MS: u64 = 10_000;

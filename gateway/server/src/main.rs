@@ -26,6 +26,7 @@ mod socket;
 mod stage;
 mod timer;
 mod tls;
+mod traces;
 mod upgrade;
 
 use std::process::ExitCode;

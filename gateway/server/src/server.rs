@@ -29,6 +29,7 @@ use crate::open_files::{self, TooFewFiles};
 use crate::signals::Signals;
 use crate::stage::{Stage, stopping};
 use crate::tls::{CertificateError, Certificates};
+use crate::traces::Traces;
 
 /// Why a node could not start or go on.
 #[derive(Debug, thiserror::Error)]
@@ -74,6 +75,9 @@ pub(crate) enum ServerError {
     /// The environment names a user without a password, or the other way round.
     #[error("BRAIDMQ_USER and BRAIDMQ_PASSWORD: one is set and the other is not")]
     HalfUser,
+    /// Spans cannot be sent: the operator has to act.
+    #[error("traces.endpoint: {0}")]
+    Traces(#[from] opentelemetry_otlp::ExporterBuildError),
     /// The process cannot hear that it is to end.
     #[error("signals: {0}")]
     Signals(std::io::Error),
@@ -91,6 +95,7 @@ pub(crate) async fn serve(loaded: Loaded, herald: Herald) -> Result<(), ServerEr
     let vhosts: Vec<String> = of_node.access.nats_accounts.vhosts().collect();
     let config = loaded.config;
     let connections_max = open_files::connections_for(config.limits.connections_max)?;
+    let _traces = config.traces.endpoint.text().map(Traces::start).transpose()?;
     let certificates = Certificates::load(&config.tls)?;
     let for_http = bind(herald, "http", "listen.http", &config.listen.http)?;
     let node = Arc::new(start(of_node, &for_http).await?);
@@ -98,7 +103,7 @@ pub(crate) async fn serve(loaded: Loaded, herald: Herald) -> Result<(), ServerEr
     if let Some(address) = node.peer_address() {
         herald.listening("peers", address).map_err(ServerError::Output)?;
     }
-    let inspection = Arc::new(Inspection::new(Arc::clone(&node)));
+    let inspection = Arc::new(Inspection::new(Arc::clone(&node), connections_max));
     let (stop, stopped) = watch::channel(Stage::Serving);
     let http = HttpService::new(
         Arc::clone(&inspection) as Arc<dyn braid_admin::Inspect>,
@@ -126,7 +131,7 @@ pub(crate) async fn serve(loaded: Loaded, herald: Herald) -> Result<(), ServerEr
         }
     }
     if let Some(certificates) = certificates {
-        tokio::spawn(certificates.follow());
+        tokio::spawn(certificates.follow(Arc::clone(&inspection)));
     }
     for listener in for_http {
         listener.local_addr().into_iter().for_each(|address| inspection.note_listener("http", address));
@@ -211,6 +216,7 @@ pub(crate) fn options(loaded: &Loaded, access: AccessSettings) -> Options {
     let Config { node, limits, groups, mqtt, storage, .. } = &loaded.config;
     let memory_bytes_max = limits.memory_bytes_max.bytes();
     let settings = Settings {
+        is_traced: loaded.config.traces.endpoint.text().is_some(),
         second_window: SecondWindowSettings {
             messages_max: limits.second_window_messages_max,
             prefetch_min: limits.second_window_prefetch_min,

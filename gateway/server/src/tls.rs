@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use braid_admin::Inspection;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
@@ -53,7 +54,9 @@ impl Certificates {
 
     /// Reads the files again whenever they change. Connections that are open keep what they have; so do new ones while the files
     /// are wrong.
-    pub(crate) async fn follow(self) {
+    pub(crate) async fn follow(self, inspection: Arc<Inspection>) {
+        let tell = || ends_at_s(&self.files).into_iter().for_each(|time| inspection.note_certificate(time));
+        tell();
         let mut known = changed_at(&self.files);
         loop {
             tokio::time::sleep(Duration::from_millis(CERTIFICATES_LOOK_MS)).await;
@@ -64,6 +67,7 @@ impl Certificates {
             match acceptor(&self.files) {
                 Ok(acceptor) => {
                     known = now;
+                    tell();
                     self.acceptor.send_replace(acceptor);
                     tracing::info!("new connections get the new certificate");
                 }
@@ -89,6 +93,14 @@ pub(crate) fn client_name(tls: &ServerConnection) -> Option<String> {
         })
     };
     common.filter(|name| !name.is_empty()).or_else(named).map(str::to_owned)
+}
+
+/// When the first certificate of the node's chain ends, in seconds since the Unix epoch.
+fn ends_at_s(files: &Tls) -> Option<u64> {
+    let chain = certificates("tls.certificate_file", files.certificate_file.text()?).ok()?;
+    let ends =
+        chain.iter().filter_map(|one| Some(X509Certificate::from_der(one).ok()?.1.validity().not_after.timestamp()));
+    ends.min()?.try_into().ok()
 }
 
 fn changed_at(files: &Tls) -> [Option<SystemTime>; 3] {

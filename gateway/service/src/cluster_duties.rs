@@ -45,10 +45,10 @@ impl ClusterDuties {
         &self.inquiries
     }
 
-    /// Bytes that are free on this node's disk, where the system tells.
+    /// The size of this node's disk and what is free of it, where the system tells.
     #[must_use]
-    pub fn disk_free_bytes(&self) -> Option<u64> {
-        braid_log::disk::size_and_free_bytes(&self.data_dir).ok().map(|(_, free_bytes)| free_bytes)
+    pub fn disk_size_and_free_bytes(&self) -> Option<(u64, u64)> {
+        braid_log::disk::size_and_free_bytes(&self.data_dir).ok()
     }
 
     /// The nodes of the cluster with the groups that each leads, and who votes and leads.

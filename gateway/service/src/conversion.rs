@@ -8,6 +8,8 @@ use braid_types::{
     Death, Delivery, IdentityError, Message, Properties, Protocol, PublisherIdentity, Republication, SubscriptionId,
 };
 
+pub(crate) use self::deaths::deaths;
+
 /// The neutral properties of `message`.
 pub(crate) fn neutral(message: &Message) -> Properties {
     match message.origin {

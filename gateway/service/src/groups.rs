@@ -22,6 +22,8 @@ use hashbrown::HashSet;
 use parking_lot::{Mutex, RwLockReadGuard};
 use tokio::sync::{Notify, mpsc};
 
+use crate::chronicle::Chronicle;
+use crate::deed::Deed;
 use crate::direct_reply;
 use crate::effects::{self, Change, ShareName, settings};
 use crate::limits::{REPLICAS_LOOK_MS, REPLICAS_WAIT_MS};
@@ -49,6 +51,7 @@ pub(crate) trait Mover: Send + Sync {
 pub(crate) struct Groups {
     broker: Arc<Broker>,
     meta: Meta,
+    chronicle: Arc<Chronicle>,
     /// What commits have changed.
     changes: Mutex<mpsc::UnboundedReceiver<Change>>,
     mover: OnceLock<Weak<dyn Mover>>,
@@ -59,9 +62,22 @@ pub(crate) struct Groups {
 }
 
 impl Groups {
-    pub(crate) fn new(broker: Arc<Broker>, meta: Meta, changes: mpsc::UnboundedReceiver<Change>) -> Self {
+    pub(crate) fn new(
+        broker: Arc<Broker>,
+        meta: Meta,
+        chronicle: Arc<Chronicle>,
+        changes: mpsc::UnboundedReceiver<Change>,
+    ) -> Self {
         let (mover, exclusive) = (OnceLock::new(), DashMap::new());
-        Self { broker, meta, changes: Mutex::new(changes), mover, exclusive, known_everywhere: AtomicU64::new(0) }
+        Self {
+            broker,
+            meta,
+            chronicle,
+            changes: Mutex::new(changes),
+            mover,
+            exclusive,
+            known_everywhere: AtomicU64::new(0),
+        }
     }
 
     /// Says who moves filtered subscriptions.
@@ -92,6 +108,7 @@ impl Groups {
             Some(reply) => return Ok(reply),
             None => {}
         }
+        let deed = Deed::of(&command, &self.catalog());
         let reply = self.meta.propose(command).await.map_err(|error| {
             tracing::error!(%error, "the catalog did not take a command");
             Refusal::new(RefusalKind::Unavailable, format!("the catalog is not available: {error}"))
@@ -103,10 +120,13 @@ impl Groups {
                 tracing::info!(group = ?show(&row.name), argument, "an argument of a new queue has no effect here");
             }
         }
-        match reply {
-            Reply::Refused(refusal) => Err(refusal),
-            reply => Ok(reply),
+        if let Reply::Refused(refusal) = reply {
+            return Err(refusal);
         }
+        if let Some(deed) = deed {
+            self.chronicle.note(deed).await;
+        }
+        Ok(reply)
     }
 
     /// Declaring again what is there needs no commit, if all nodes are known to have it (promise P4).
@@ -293,7 +313,12 @@ impl Groups {
         let row = self.find(caller, name)?;
         self.check_there(&row)?;
         match self.ask(row.partition, braid_machine::Command::PurgeGroup { group: row.id }).await {
-            Some(braid_machine::Reply::Removed { message_count }) => Ok(Completion::Removed { message_count }),
+            Some(braid_machine::Reply::Removed { message_count }) => {
+                if message_count > 0 {
+                    self.chronicle.note(Deed::new("group.purged", &row.vhost, name)).await;
+                }
+                Ok(Completion::Removed { message_count })
+            }
             Some(braid_machine::Reply::Refused(why)) => Err(refusal_of(why)),
             _ => Err(refusal_of(Refused::Away)),
         }

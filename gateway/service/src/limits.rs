@@ -191,3 +191,21 @@ pub(crate) const GONE_MS: u64 = 1_000;
 
 /// How long the administration waits for that of another node, in milliseconds.
 pub(crate) const INQUIRY_MS: u64 = 3_000;
+
+/// Bytes of one file of the chronicle: some 12,000 lines. It has four.
+pub(crate) const CHRONICLE_FILE_BYTES_MAX: u64 = 2 * 1024 * 1024;
+
+/// Letters of a name in the chronicle; the rest is cut off.
+pub(crate) const CHRONICLE_NAME_LETTERS_MAX: usize = 800;
+
+/// Keys of publishes that a node remembers as samples.
+pub(crate) const SEEN_KEYS_MAX: usize = 256;
+
+/// Bytes of one of them: longer keys are passed over.
+pub(crate) const SEEN_KEY_BYTES_MAX: usize = 255;
+
+/// Spans of publishes that one connection may have open, and of deliveries; beyond that the oldest is ended.
+pub(crate) const OPEN_SPANS_MAX: usize = 1_024;
+
+/// Time in which a group has to confirm a message that an operator moves there, in milliseconds.
+pub(crate) const TRANSFER_CONFIRM_MS: u64 = 10_000;

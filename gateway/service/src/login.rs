@@ -12,9 +12,10 @@ use hashbrown::HashMap;
 use tokio::sync::oneshot;
 
 use crate::access::Access;
-use crate::groups::Groups;
+use crate::actor::Actor;
+use crate::groups::{Caller, Groups};
 use crate::memberships::Memberships;
-use crate::names::DEFAULT_VHOST;
+use crate::names::{DEFAULT_VHOST, show};
 use crate::needs;
 use crate::output::Output;
 use crate::permits::Permits;
@@ -64,6 +65,14 @@ impl Login {
 
     pub(crate) fn vhost(&self) -> &Bytes {
         &self.identity.vhost
+    }
+
+    pub(crate) fn caller(&self) -> Caller {
+        Caller { connection: self.mailbox.connection(), vhost: self.vhost().clone() }
+    }
+
+    pub(crate) fn actor(&self) -> Actor {
+        Actor { user: show(&self.identity.user).into_owned(), peer: self.mailbox.info().peer.clone() }
     }
 
     pub(crate) fn permits(&self) -> &Permits {

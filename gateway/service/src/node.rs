@@ -15,6 +15,7 @@ use tokio::task::AbortHandle;
 
 use crate::access::Access;
 use crate::busyness;
+use crate::chronicle::Chronicle;
 use crate::client_session::ClientSession;
 use crate::cluster_duties::ClusterDuties;
 use crate::effects;
@@ -34,17 +35,20 @@ use crate::retained_keeper::RetainedKeeper;
 use crate::roaming::RoamingSessions;
 use crate::rooms::Rooms;
 use crate::routes::RouteFinder;
+use crate::seen_keys::SeenKey;
 use crate::service::Service;
 use crate::session_groups::SessionGroups;
 use crate::session_owner::is_orphaned;
 use crate::sessions::Sessions;
 use crate::settings::Settings;
 use crate::shares::Shares;
+use crate::spans::Spans;
 use crate::standing::{self, Clients};
 use crate::start::{Opened, Options, Port, StartError, open};
 use crate::stranger::Stranger;
 use crate::subscriptions::Subscriptions;
 use crate::survivors;
+use crate::transfer::Transfer;
 use crate::users::Users;
 
 /// A running node.
@@ -61,6 +65,8 @@ pub struct Node {
     settings: Settings,
     clients: Arc<Clients>,
     cluster: ClusterDuties,
+    chronicle: Arc<Chronicle>,
+    transfer: Transfer,
     port: Option<Port>,
     /// Begins another run when this one was given up.
     standing: Option<AbortHandle>,
@@ -85,7 +91,8 @@ impl Node {
         let agreeing = effects::reconcile(&meta.catalog(), &broker);
         agreeing.await;
         let settings = options.settings;
-        let groups = Arc::new(Groups::new(Arc::clone(&broker), meta.clone(), changes));
+        let chronicle = Arc::new(Chronicle::new(Arc::clone(&broker), &options.data_dir));
+        let groups = Arc::new(Groups::new(Arc::clone(&broker), meta.clone(), Arc::clone(&chronicle), changes));
         let keeper = RetainedKeeper::new(Arc::clone(&broker), meta.clone());
         let finder = Arc::new(RouteFinder::new(Arc::clone(&broker), meta.clone(), settings, Arc::clone(&keeper)));
         let publisher = Arc::new(NodePublisher::new(Arc::clone(&broker), Arc::clone(&finder), meta.clone()));
@@ -99,6 +106,7 @@ impl Node {
         let access = Arc::new(Access::new(Arc::clone(&groups), Arc::clone(&clients), counters, options.access.clone()));
         let users = Users::new(Arc::clone(&groups));
         let wills = EntrustedWills::new(&broker, meta.clone(), &publisher);
+        let transfer = Transfer::new(Arc::clone(&broker), Arc::clone(&publisher));
         let letters = Letters::start(Arc::clone(&broker), Arc::clone(&groups), publisher);
         let guests = Hosts::new(&broker, &finder, &shares, &sessions, wills);
         broker.others.set_guests(Arc::new(guests));
@@ -118,6 +126,8 @@ impl Node {
             settings,
             clients,
             cluster,
+            chronicle,
+            transfer,
             port,
             standing: None,
         };
@@ -134,15 +144,10 @@ impl Node {
         let keeping =
             tokio::spawn(standing::keep(Arc::clone(&node.clients), node.meta.clone(), Arc::clone(&node.broker)));
         node.standing = Some(keeping.abort_handle());
-        tokio::spawn(Arc::clone(&node.access).look_at_keys());
-        tokio::spawn(watch_log(Arc::clone(&node.broker)));
-        tokio::spawn(busyness::watch(Arc::clone(&node.broker), node.meta.clone()));
-        tokio::spawn(memory_watch::run(Arc::clone(&node.broker)));
+        node.start_watches();
         let of_clients = (Arc::clone(&node.shares), session_groups);
         let of_node = (Arc::clone(&node.broker), node.meta.clone());
         tokio::spawn(hear_partitions(notes, of_clients, letters, Arc::clone(&node.groups), of_node));
-        tokio::spawn(leadership::watch(Arc::clone(&node.broker), node.meta.clone()));
-        tokio::spawn(survivors::watch(Arc::clone(&node.broker), node.meta.clone()));
         replicas::catch_up(&node.broker, &node.meta).await;
         node.keeper.restore().await;
         tokio::spawn(Arc::clone(&node.keeper).run());
@@ -192,6 +197,7 @@ impl Node {
             subscriptions,
             session: ClientSession::new(Arc::clone(&self.sessions), Arc::clone(&mailbox)),
             settings: self.settings,
+            spans: self.settings.is_traced.then(|| Spans::new(&self.broker, &self.groups, &mailbox)),
         };
         Connected { service: Service::new(rooms, Arc::clone(&mailbox), stranger), mailbox }
     }
@@ -223,6 +229,24 @@ impl Node {
     /// The catalog. Hold it briefly, never across an await.
     pub fn catalog(&self) -> RwLockReadGuard<'_, Catalog> {
         self.meta.catalog()
+    }
+
+    /// Who changed what through this node.
+    #[must_use]
+    pub fn chronicle(&self) -> &Chronicle {
+        &self.chronicle
+    }
+
+    /// The way of an operator's messages into groups.
+    #[must_use]
+    pub fn transfer(&self) -> &Transfer {
+        &self.transfer
+    }
+
+    /// Samples of what clients of this node have published with.
+    #[must_use]
+    pub fn seen_keys(&self) -> Vec<SeenKey> {
+        self.finder.seen_keys.all()
     }
 
     /// Who there is.
@@ -306,6 +330,16 @@ impl Node {
         if let Err(error) = self.meta.shutdown().await {
             tracing::warn!(%error, "the catalog did not stop cleanly");
         }
+    }
+
+    /// Starts the tasks that look after the node for as long as it runs.
+    fn start_watches(&self) {
+        tokio::spawn(Arc::clone(&self.access).look_at_keys());
+        tokio::spawn(watch_log(Arc::clone(&self.broker)));
+        tokio::spawn(busyness::watch(Arc::clone(&self.broker), self.meta.clone()));
+        tokio::spawn(memory_watch::run(Arc::clone(&self.broker)));
+        tokio::spawn(leadership::watch(Arc::clone(&self.broker), self.meta.clone()));
+        tokio::spawn(survivors::watch(Arc::clone(&self.broker), self.meta.clone()));
     }
 
     /// Tells the catalog that this node has started, and makes what every node has.

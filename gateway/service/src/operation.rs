@@ -8,6 +8,7 @@ use std::sync::Arc;
 use braid_broker::{Item, Mailbox, PartitionHandle};
 use braid_types::{Completion, Event, Filter, Refusal, Request, Subscribe, SubscriptionId, Ticket};
 
+use crate::actor::Actor;
 use crate::groups::{Caller, Groups};
 use crate::shares::Share;
 use crate::submissions::sync;
@@ -41,6 +42,11 @@ impl Operation {
         work: impl Future<Output = Result<Completion, Refusal>> + Send + 'static,
     ) -> Self {
         Self { ticket, then: Then::Answer, work: Box::pin(work) }
+    }
+
+    /// The same, in somebody's name.
+    pub(crate) fn by(self, actor: Actor) -> Self {
+        Self { work: Box::pin(actor.does(self.work)), ..self }
     }
 
     /// Runs it in a task of its own. The answer goes to `mailbox` when the `unsynced` partitions have what was sent to them.

@@ -9,6 +9,7 @@ use crate::client_session::ClientSession;
 use crate::groups::Groups;
 use crate::publisher::Publisher;
 use crate::settings::Settings;
+use crate::spans::Spans;
 use crate::subscriptions::Subscriptions;
 
 /// The rooms of a service, as the node furnishes them.
@@ -20,4 +21,5 @@ pub(crate) struct Rooms {
     pub(crate) subscriptions: Subscriptions,
     pub(crate) session: ClientSession,
     pub(crate) settings: Settings,
+    pub(crate) spans: Option<Box<Spans>>,
 }

@@ -25,6 +25,7 @@ use crate::handed::Handed;
 use crate::place::Place;
 use crate::retained_keeper::{Keeping, RetainedKeeper};
 use crate::route_terms::{amqp_key, named_group, priority_in, refusal, routed_headers};
+use crate::seen_keys::SeenKeys;
 use crate::settings::Settings;
 use crate::submissions::Submissions;
 
@@ -38,6 +39,7 @@ pub(crate) struct RouteFinder {
     meta: Meta,
     settings: Settings,
     keeper: Arc<RetainedKeeper>,
+    pub(crate) seen_keys: SeenKeys,
 }
 
 /// What matched.
@@ -95,7 +97,7 @@ struct SessionTarget {
 
 impl RouteFinder {
     pub(crate) fn new(broker: Arc<Broker>, meta: Meta, settings: Settings, keeper: Arc<RetainedKeeper>) -> Self {
-        Self { broker, meta, settings, keeper }
+        Self { broker, meta, settings, keeper, seen_keys: SeenKeys::new() }
     }
 
     /// Changes whenever routes may have. Read it before what is to be remembered under it.
@@ -109,6 +111,7 @@ impl RouteFinder {
     /// The exchange does not exist or cannot be published to.
     pub(crate) fn find(&self, vhost: &Bytes, message: &Message) -> Result<Routes, Refusal> {
         self.find_after(vhost, message, None)
+            .inspect(|routes| self.seen_keys.note(vhost, message, !routes.is_empty() || message.retain))
     }
 
     /// The same, for a message that may have waited at a delaying exchange: it goes on from there.
@@ -242,6 +245,12 @@ impl RouteFinder {
 }
 
 impl Routes {
+    /// For a message that an operator puts into one group, with the address that it has.
+    pub(crate) fn unrouted(row: &GroupRow, message: &Message) -> Self {
+        let address = Address::from_notation(message.origin, &message.key).ok();
+        Self { address, counts_bodies: row.options.settings.size_bytes_max.is_some(), ..Self::default() }
+    }
+
     /// The direct queue of that key, whose place is in `known`.
     fn queue(&mut self, known: &mut HashMap<QueueKey, usize>, key: &QueueKey) -> &mut DirectQueue {
         let position = *known.entry(key.clone()).or_insert_with(|| {

@@ -24,7 +24,7 @@ use bytes::Bytes;
 
 use crate::client_session::ClientSession;
 use crate::conversion;
-use crate::groups::{Caller, Groups};
+use crate::groups::Groups;
 use crate::hold::Hold;
 use crate::intake_share::IntakeShare;
 use crate::limits::LAST_OPERATION_TIMEOUT_MS;
@@ -40,6 +40,7 @@ use crate::refusals::publish_result;
 use crate::rooms::Rooms;
 use crate::session_link::OF_SESSION;
 use crate::session_owner::session_of;
+use crate::spans::Spans;
 use crate::stranger::Stranger;
 use crate::submissions::push_when_synced;
 use crate::subscription::Subscribing;
@@ -60,6 +61,7 @@ pub struct Service {
     intake: IntakeShare,
     hold: Option<Hold>,
     output: Output,
+    spans: Option<Box<Spans>>,
     /// The client is sent nothing more.
     is_ending: bool,
 }
@@ -67,7 +69,7 @@ pub struct Service {
 impl Service {
     /// The service of a connection whose client is a `stranger` yet.
     pub(crate) fn new(rooms: Rooms, mailbox: Arc<Mailbox>, stranger: Stranger) -> Self {
-        let Rooms { broker, groups, access, publisher, subscriptions, session, settings } = rooms;
+        let Rooms { broker, groups, access, publisher, subscriptions, session, settings, spans } = rooms;
         let login = Login::new(access, Arc::clone(&groups), Arc::clone(&mailbox), stranger);
         let members = Memberships::new(mailbox.info().protocol, settings.second_window.quick_ms);
         Self {
@@ -83,12 +85,14 @@ impl Service {
             session,
             parked: ParkedRequests::default(),
             hold: None,
+            spans,
             is_ending: false,
         }
     }
 
     /// Takes a request of the endpoint.
     pub fn request(&mut self, now: Timestamp, request: Request) {
+        self.spans.iter_mut().for_each(|spans| spans.request(&request));
         if let Request::Publish(publish) = &request {
             if let Some(until) = self.login.publish(now, publish.message.size_bytes()) {
                 self.hold = Some(Hold::until(until));
@@ -180,7 +184,9 @@ impl Service {
 
     /// Something for the endpoint.
     pub fn next_event(&mut self) -> Option<Event> {
-        self.login.next_event(&self.broker, &mut self.members, &mut self.output)
+        let event = self.login.next_event(&self.broker, &mut self.members, &mut self.output)?;
+        self.spans.iter_mut().for_each(|spans| spans.event(&event, &self.members));
+        Some(event)
     }
 
     /// Carries out what waited, as far as there is room now.
@@ -390,8 +396,8 @@ impl Service {
                 self.parked.begin(Then::Answer);
                 self.login.ask(*request);
             }
-            operation => match Operation::of(&self.groups, self.caller(), operation) {
-                Ok(operation) => self.run(operation),
+            operation => match Operation::of(&self.groups, self.login.caller(), operation) {
+                Ok(operation) => self.run(operation.by(self.login.actor())),
                 Err(other) => tracing::error!(?other, "a request that never waits has waited"),
             },
         }
@@ -419,7 +425,7 @@ impl Service {
     }
 
     fn get(&mut self, ticket: Ticket, group: &[u8], settlement: Settlement, on_loss: Outcome) {
-        let row = match self.groups.find(&self.caller(), group).and_then(|row| row.check_get().map(|()| row)) {
+        let row = match self.groups.find(&self.login.caller(), group).and_then(|row| row.check_get().map(|()| row)) {
             Ok(row) => row,
             Err(refusal) => return self.output.complete(ticket, Err(refusal)),
         };
@@ -479,10 +485,6 @@ impl Service {
         let unsynced = self.output.submissions.take_unsynced(&self.broker);
         let removing = Arc::clone(&self.groups).remove_unused(self.members.take_left());
         push_when_synced(&self.mailbox, unsynced, removing);
-    }
-
-    fn caller(&self) -> Caller {
-        Caller { connection: self.mailbox.connection(), vhost: self.login.vhost().clone() }
     }
 }
 

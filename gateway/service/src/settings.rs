@@ -18,6 +18,8 @@ pub struct Settings {
     pub nats_join_declared: bool,
     /// How much may wait for the client of an MQTT session.
     pub session_queue: SessionQueueSettings,
+    /// Messages with a sampled `traceparent` get spans.
+    pub is_traced: bool,
 }
 
 /// Who is let in.

@@ -24,6 +24,7 @@ use bytes::Bytes;
 use hashbrown::{HashMap, HashSet};
 use parking_lot::Mutex;
 
+use crate::actor::Actor;
 use crate::effects::ShareName;
 use crate::groups::{Groups, Mover};
 use crate::limits::RESTORED_SHARE_WAITS_MS;
@@ -218,7 +219,7 @@ impl Shares {
     /// A group was not used for as long as its settings allow: it goes.
     pub(crate) async fn expired(&self, group: GroupId) {
         let _holders = self.holders.lock().await;
-        self.remove(group).await;
+        Actor::node("unused for its x-expires").does(self.remove(group)).await;
     }
 
     /// Adds a subscription and puts it where it belongs now. The connection learns its place by `Item::Moved`.
@@ -407,6 +408,7 @@ impl Sharer {
             label: show(&self.label).into_owned(),
             credit_messages: None,
             unacked: 0,
+            held_ms: 0,
             priority: 0,
             filter: None,
             skipped: (!self.mailbox.has_room()).then_some("it does not read".into()),

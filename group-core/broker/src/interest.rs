@@ -123,6 +123,12 @@ impl InterestTable {
         &self.announced
     }
 
+    /// Some of the filters that clients of this node subscribe to, each with its vhost.
+    #[must_use]
+    pub fn filters(&self, count_max: usize) -> Vec<(Bytes, Filter)> {
+        self.announced.filters(count_max)
+    }
+
     /// Changes with every change.
     #[must_use]
     pub fn generation(&self) -> u64 {

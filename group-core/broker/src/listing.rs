@@ -23,6 +23,8 @@ pub struct MemberListing {
     pub credit_messages: Option<u64>,
     /// Deliveries that it has not settled.
     pub unacked: u64,
+    /// For how long it has held the oldest of them, in milliseconds.
+    pub held_ms: u64,
     /// Consumer priority.
     pub priority: i32,
     /// Its filter in MQTT's notation, if it came by one and the group has other bindings too.

@@ -13,7 +13,7 @@ mod encode;
 mod neutral;
 mod view;
 
-pub use encode::{REPLY_TOPIC_PREFIX, encode, with_delivery_mode, with_number};
+pub use encode::{REPLY_TOPIC_PREFIX, change_headers, encode, with_delivery_mode, with_number, without_user_id};
 pub(crate) use encode::{answer, with_correlation_header, with_reply_to, without_header};
 pub use neutral::neutral;
 pub use view::{DELIVERY_MODE, HEADERS, View};

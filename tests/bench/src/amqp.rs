@@ -40,8 +40,13 @@ pub(crate) struct Amqp {
 ///
 /// # Errors
 /// When the broker does not answer.
-pub(crate) fn connect(address: SocketAddr, scene: &Scene, subscribe: bool) -> io::Result<(Link, Amqp)> {
-    let mut session = Session::open(address)?;
+pub(crate) fn connect(
+    address: SocketAddr,
+    login: Option<&(String, String)>,
+    scene: &Scene,
+    subscribe: bool,
+) -> io::Result<(Link, Amqp)> {
+    let mut session = Session::open_as(address, login)?;
     session.declare(QUEUE, scene.queue_type)?;
     if subscribe {
         // What a run that broke off left behind is not of this one.

@@ -62,18 +62,18 @@ pub(crate) fn connect(scene: &Scene, target: &Target, subscribe: bool, index: us
     let address = if subscribe { target.consume } else { target.address };
     let (link, encoder, decoder): (Link, Box<dyn Codec>, Box<dyn Codec>) = match scene.protocol {
         Protocol::Amqp => {
-            let (link, codec) = amqp::connect(address, scene, subscribe)?;
+            let (link, codec) = amqp::connect(address, target.login.as_ref(), scene, subscribe)?;
             (link, Box::new(codec.clone()), Box::new(codec))
         }
         Protocol::Mqtt => {
-            let (link, codec) = mqtt::connect(address, scene, subscribe, index)?;
+            let (link, codec) = mqtt::connect(address, target.login.as_ref(), scene, subscribe, index)?;
             if scene.acknowledged {
                 window = window.min(codec.receive_maximum.into());
             }
             (link, Box::new(codec.clone()), Box::new(codec))
         }
         Protocol::Nats => {
-            let (link, codec) = nats::connect(address, scene, subscribe)?;
+            let (link, codec) = nats::connect(address, target.login.as_ref(), scene, subscribe)?;
             (link, Box::new(codec.clone()), Box::new(codec))
         }
     };

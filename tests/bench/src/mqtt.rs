@@ -28,13 +28,25 @@ pub(crate) struct Mqtt {
 ///
 /// # Errors
 /// When the broker does not answer.
-pub(crate) fn connect(address: SocketAddr, scene: &Scene, subscribe: bool, index: usize) -> io::Result<(Link, Mqtt)> {
+pub(crate) fn connect(
+    address: SocketAddr,
+    login: Option<&(String, String)>,
+    scene: &Scene,
+    subscribe: bool,
+    index: usize,
+) -> io::Result<(Link, Mqtt)> {
     let mut link = Link::connect(address)?;
     let client_id = format!("bench-{}-{subscribe}-{index}", std::process::id());
-    let mut connect = b"\x00\x04MQTT\x05\x02\x00\x00\x03".to_vec();
+    // A clean start, perhaps with user and password.
+    let flags = if login.is_some() { 0xC2 } else { 0x02 };
+    let mut connect = [&b"\x00\x04MQTT\x05"[..], &[flags, 0, 0, 3]].concat();
     connect.push(RECEIVE_MAXIMUM);
     connect.extend_from_slice(&scene.prefetch.max(1).to_be_bytes());
     text(&mut connect, client_id.as_bytes())?;
+    if let Some((user, password)) = login {
+        text(&mut connect, user.as_bytes())?;
+        text(&mut connect, password.as_bytes())?;
+    }
     link.send(&packet(0x10, &connect))?;
     let acknowledged = link.expect(|bytes| split(bytes).map(|(_, body, used)| (body.to_vec(), used)))?;
     if acknowledged.get(1) != Some(&0) {

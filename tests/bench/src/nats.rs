@@ -20,10 +20,17 @@ pub(crate) struct Nats {
 ///
 /// # Errors
 /// When the broker does not answer.
-pub(crate) fn connect(address: SocketAddr, scene: &Scene, subscribe: bool) -> io::Result<(Link, Nats)> {
+pub(crate) fn connect(
+    address: SocketAddr,
+    login: Option<&(String, String)>,
+    scene: &Scene,
+    subscribe: bool,
+) -> io::Result<(Link, Nats)> {
     let mut link = Link::connect(address)?;
     link.expect(|bytes| line(bytes).filter(|(text, _)| text.starts_with(b"INFO")).map(|(_, used)| ((), used)))?;
-    let mut hello = b"CONNECT {\"verbose\":false,\"pedantic\":false,\"headers\":true,\"lang\":\"bench\"}\r\n".to_vec();
+    let login = login.map(|(user, password)| format!(r#","user":{user:?},"pass":{password:?}"#)).unwrap_or_default();
+    let hello = format!(r#"CONNECT {{"verbose":false,"pedantic":false,"headers":true,"lang":"bench"{login}}}"#);
+    let mut hello = (hello + "\r\n").into_bytes();
     if subscribe {
         let queue = if scene.shared { "workers " } else { "" };
         hello.extend_from_slice(format!("SUB {SUBJECT} {queue}1\r\n").as_bytes());

@@ -22,6 +22,8 @@ pub struct Target {
     pub pids: Vec<u32>,
     /// Where `/metrics` is; `None`: figures of the log are not shown.
     pub http: Option<SocketAddr>,
+    /// User and password; `None`: guest for AMQP, and nobody for the others.
+    pub login: Option<(String, String)>,
 }
 
 impl Target {
@@ -48,6 +50,6 @@ impl Target {
         let name = format!("{prefix}_HTTP");
         let http = std::env::var(&name).ok().map(|address| address.parse()).transpose();
         let http = http.map_err(|error: AddrParseError| format!("{name}: {error}"))?;
-        Ok(Some(Self { side, address, consume, pids, http }))
+        Ok(Some(Self { side, address, consume, pids, http, login: None }))
     }
 }

@@ -130,9 +130,13 @@ impl Agent {
         }
     }
 
-    /// Ends deliveries, and waits until that is safe.
-    pub(super) async fn settle(&mut self, keys: Vec<DeliveryKey>, outcome: Outcome) -> Result<(), Refusal> {
+    /// Ends deliveries.
+    pub(super) fn settle(&mut self, keys: impl IntoIterator<Item = DeliveryKey>, outcome: Outcome) {
         keys.into_iter().for_each(|key| self.request(Request::Settle { key, outcome }));
+    }
+
+    /// Waits until what was settled is gone for good.
+    pub(super) async fn sync(&mut self) -> Result<(), Refusal> {
         self.ask(|ticket| Request::Sync { ticket }).await.map(drop)
     }
 

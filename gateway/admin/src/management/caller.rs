@@ -2,16 +2,14 @@
 
 use axum::{
     extract::{Request, State},
-    http::header::AUTHORIZATION,
     middleware::Next,
     response::Response,
 };
-use base64::{Engine, engine::general_purpose::STANDARD};
-use braid_catalog::Command;
-use braid_service::Stranger;
+
+use braid_service::{Actor, Stranger};
 
 use super::{trouble::Trouble, view::Management};
-use crate::definitions::named;
+use crate::admission::{check_browser, shown};
 
 /// The tags that let somebody in. The first two see everything; others what is in vhosts where they have rights.
 const TAGS: [&str; 4] = ["administrator", "monitoring", "policymaker", "management"];
@@ -53,16 +51,6 @@ impl Caller {
     }
 }
 
-impl Management {
-    /// Has the catalog take a command that the caller may give, and logs who gave it.
-    pub(super) async fn change(&self, caller: &Caller, command: Command) -> Result<(), Trouble> {
-        let what = named(&command);
-        self.node.define(command).await?;
-        tracing::info!(user = ?caller.name, ?what, "changed by the management API");
-        Ok(())
-    }
-}
-
 /// Lets in whoever may look here.
 pub(super) async fn admit(
     State(management): State<Management>,
@@ -72,17 +60,14 @@ pub(super) async fn admit(
     let Some(stranger) = request.extensions().get::<Stranger>().cloned() else {
         return Err(Trouble::not_authorized("Login failed"));
     };
-    let shown = request.headers().get(AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Basic "));
-    let shown = shown.and_then(|encoded| String::from_utf8(STANDARD.decode(encoded.trim()).ok()?).ok());
-    let Some((name, password)) = shown.as_deref().and_then(|shown| shown.split_once(':')) else {
-        return Err(Trouble::not_authorized("Login failed"));
-    };
-    let (name, password) = (name.to_owned(), password.to_owned());
+    let (name, password) = shown(&request).ok_or_else(|| Trouble::not_authorized("Login failed"))?;
+    check_browser(&request, &name).map_err(Trouble::not_authorized)?;
     let tags = management.node.tags_of(name.clone(), password.clone(), stranger.clone()).await;
     let tags = tags.map_err(|_| Trouble::not_authorized("Login failed"))?;
     if !tags.iter().any(|tag| TAGS.contains(&tag.as_str())) {
         return Err(Trouble::not_authorized("Not management user"));
     }
+    let actor = Actor { user: name.clone(), peer: stranger.peer.to_string() };
     request.extensions_mut().insert(Caller { name, password, tags, stranger });
-    Ok(next.run(request).await)
+    Ok(actor.does(next.run(request)).await)
 }

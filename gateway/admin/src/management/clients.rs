@@ -9,6 +9,7 @@ use axum::{
     routing::get,
 };
 use braid_broker::{GroupListing, MemberListing};
+use braid_service::Deed;
 use braid_types::{ConsumerReport, Refusal, RefusalKind, SubscriptionId};
 use serde_json::Value;
 
@@ -64,6 +65,10 @@ async fn close(
         return Err(
             Refusal::new(RefusalKind::Unavailable, "the connection has ended, or its node does not answer").into()
         );
+    }
+    let subject = scope.name.unwrap_or_else(|| format!("all of user {}", scope.user.unwrap_or_default()));
+    if !found.is_empty() {
+        management.node.chronicle().note(Deed::new("connection.closed", b"", subject.as_bytes())).await;
     }
     Ok(done(false))
 }

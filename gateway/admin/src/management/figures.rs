@@ -1,8 +1,10 @@
 //! Lengths, counts and rates under RabbitMQ's names.
 
 use braid_broker::{Figures, GroupListing};
-use braid_types::Traffic;
+
 use serde_json::{Value, json};
+
+use crate::vitals::per_s;
 
 /// Adds how many messages these groups hold together.
 pub(super) fn add_lengths<'a>(document: &mut Value, listings: impl IntoIterator<Item = &'a GroupListing>) {
@@ -18,7 +20,7 @@ pub(super) fn add_lengths<'a>(document: &mut Value, listings: impl IntoIterator<
 /// Adds a count, and its rate from what came `lately`.
 pub(super) fn add_count(document: &mut Value, name: &str, total: u64, lately: u64) {
     document[name] = total.into();
-    document[format!("{name}_details")] = json!({ "rate": lately as f64 * 1_000.0 / Traffic::STRETCH_MS as f64 });
+    document[format!("{name}_details")] = json!({ "rate": per_s(lately) });
 }
 
 /// The `message_stats` of a queue.

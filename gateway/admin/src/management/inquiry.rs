@@ -14,13 +14,17 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
 use super::{client_document::ClientDocument, view::Management};
-use crate::{Inspection, limits::REPORT_MS};
+use crate::{Inspection, diagnosis::Checkup, limits::REPORT_MS};
 
 /// What a node is asked. It answers with a list.
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum Inquiry {
     /// Its vitals.
     Vitals,
+    /// All that a diagnosis needs of it.
+    Checkup,
+    /// The newest lines of its chronicle that have these words.
+    Chronicle { search: String, count_max: usize },
     /// Its clients: those with these numbers, which are sorted, or all.
     Clients(Option<Vec<u64>>),
     /// It disconnects those of these clients that it has, and says their numbers.
@@ -40,7 +44,7 @@ impl Management {
         });
     }
 
-    /// The answers of all nodes, in one list.
+    /// The answers of all nodes in one list, this node's first.
     pub(super) async fn ask_all<T: DeserializeOwned>(&self, inquiry: &Inquiry) -> Vec<T> {
         let running: Vec<u64> = self
             .node
@@ -61,6 +65,10 @@ impl Management {
 async fn answer(node: &Node, inspection: &Inspection, inquiry: &Inquiry) -> Value {
     match inquiry {
         Inquiry::Vitals => json!([inspection.pulse().vitals(node)]),
+        Inquiry::Checkup => json!([Checkup::of(node, inspection).await]),
+        Inquiry::Chronicle { search, count_max } => {
+            json!([(node.broker().node(), node.chronicle().find(search.clone(), *count_max).await)])
+        }
         Inquiry::Clients(wanted) => {
             let mut clients = node.clients();
             clients.retain(|client| {

@@ -13,8 +13,8 @@ use serde_json::{Map, Value, json};
 use super::trouble::{Answer, Trouble};
 
 /// Elements of a page, where nobody says so, and at most.
-const PAGE_SIZE: usize = 100;
-const PAGE_SIZE_MAX: usize = 500;
+pub(super) const PAGE_SIZE: usize = 100;
+pub(super) const PAGE_SIZE_MAX: usize = 500;
 
 /// What is behind the question mark.
 #[derive(Clone, Debug, Default, Deserialize)]

@@ -126,7 +126,8 @@ pub(super) async fn get(
                 keys.extend(delivery.key);
                 messages.push(describe(&delivery, remaining, &taking, now));
             }
-            agent.settle(keys, outcome).await?;
+            agent.settle(keys, outcome);
+            agent.sync().await?;
             Ok(messages)
         })
     });

@@ -43,7 +43,7 @@ async fn put(
 ) -> Answer {
     let is_there = look_for_change(&management, &caller, kind, &which)?;
     (policy.vhost, policy.name) = which;
-    management.change(&caller, policy.command(kind)).await?;
+    management.node.define(policy.command(kind)).await?;
     Ok(done(!is_there))
 }
 
@@ -56,7 +56,7 @@ async fn delete(
     if !look_for_change(&management, &caller, kind, &which)? {
         return Err(Trouble::not_found());
     }
-    management.change(&caller, set_policy(which, kind, None)).await?;
+    management.node.define(set_policy(which, kind, None)).await?;
     Ok(done(false))
 }
 

@@ -72,7 +72,7 @@ async fn set_parameter(
         return Err(Trouble::not_found());
     }
     let command = ParameterDocument { vhost, component, name, value }.command(&management.node.catalog());
-    management.change(&caller, command.map_err(Trouble::bad_request)?).await?;
+    management.node.define(command.map_err(Trouble::bad_request)?).await?;
     Ok(done(is_new))
 }
 
@@ -96,7 +96,7 @@ async fn put_global(
     if is_new && value.is_null() {
         return Err(Trouble::not_found());
     }
-    management.change(&caller, GlobalDocument { name, value }.command()).await?;
+    management.node.define(GlobalDocument { name, value }.command()).await?;
     Ok(done(is_new))
 }
 
@@ -114,7 +114,7 @@ async fn name_cluster(
     Body(Name { name }): Body<Name>,
 ) -> Answer {
     caller.check_administers()?;
-    management.change(&caller, GlobalDocument { name: CLUSTER_NAME.to_owned(), value: name.into() }.command()).await?;
+    management.node.define(GlobalDocument { name: CLUSTER_NAME.to_owned(), value: name.into() }.command()).await?;
     Ok(done(false))
 }
 
@@ -152,7 +152,7 @@ async fn put_limit(
     // Tools set several limits at the same moment, and each command has the whole quota.
     let _changing = management.changing.lock().await;
     let command = set_limits(&management.node.catalog(), of, &[(name.unwrap_or_default(), value)].into());
-    management.change(&caller, command.map_err(Trouble::bad_request)?).await?;
+    management.node.define(command.map_err(Trouble::bad_request)?).await?;
     Ok(done(false))
 }
 

@@ -1,11 +1,16 @@
 //! An answer that is an error, as RabbitMQ words it.
 
 use axum::{
-    http::{HeaderValue, StatusCode, header::WWW_AUTHENTICATE},
+    http::{
+        HeaderValue, StatusCode,
+        header::{CONTENT_TYPE, WWW_AUTHENTICATE},
+    },
     response::{IntoResponse, Response},
 };
 use braid_types::{Refusal, RefusalKind};
 use serde_json::json;
+
+use crate::limits::HEAD_BYTES_MAX;
 
 /// Why a request is not carried out: status, word, reason.
 #[derive(Debug)]
@@ -74,4 +79,14 @@ pub(super) async fn no_page() -> Trouble {
 
 pub(super) async fn no_method() -> Trouble {
     Trouble(StatusCode::METHOD_NOT_ALLOWED, "not_implemented", String::from("this page does not take this method"))
+}
+
+/// axum refuses a path or a query that it cannot read in plain text; tools want JSON.
+pub(super) async fn in_json(response: Response) -> Response {
+    let is_json = response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind == "application/json");
+    if is_json || response.status() != StatusCode::BAD_REQUEST {
+        return response;
+    }
+    let reason = axum::body::to_bytes(response.into_body(), HEAD_BYTES_MAX).await.unwrap_or_default();
+    Trouble::bad_request(String::from_utf8_lossy(&reason)).into_response()
 }

@@ -74,7 +74,7 @@ async fn put(
         management.node.users().set_rights(caller.name.clone(), name, Some(Rights::all())).await?;
     }
     if let Some(command) = profile {
-        management.change(&caller, command).await?;
+        management.node.define(command).await?;
     }
     Ok(done(is_new))
 }

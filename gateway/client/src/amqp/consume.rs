@@ -2,13 +2,16 @@
 
 use braid_amqp::{
     ReplyCode,
-    method::{basic, queue},
+    method::{Method, basic, queue},
 };
 use braid_types::HeaderValue;
 use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use super::{AmqpClient, frame::short};
+use super::{
+    AmqpClient,
+    frame::{Frame, short},
+};
 use crate::{ClientError, Receipt, Received, Subscription};
 
 /// Name of the only consumer. Unique within the channel is enough.
@@ -47,8 +50,45 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AmqpClient<S> {
         Ok(())
     }
 
+    /// Asks for no more deliveries. Those that are on their way still come.
+    ///
+    /// # Errors
+    /// The connection broke.
+    pub async fn cancel(&mut self) -> Result<(), ClientError> {
+        self.send(&basic::Cancel { consumer_tag: CONSUMER_TAG, no_wait: false }).await
+    }
+
+    /// The next delivery; `None`: the last one before a cancel has come. May be dropped and called again.
+    ///
+    /// # Errors
+    /// The queue is gone, or the connection broke.
+    pub async fn next_until_cancelled(&mut self) -> Result<Option<Received>, ClientError> {
+        loop {
+            let frame = self.next_frame().await?;
+            if matches!(frame, Frame::Method(basic::CancelOk::ID, _)) {
+                return Ok(None);
+            }
+            let is_complete = self.partial.as_mut().map(|partial| partial.add(frame)).transpose()?.unwrap_or(false);
+            if let Some(partial) = self.partial.take_if(|_| is_complete) {
+                return Ok(Some(partial.into_received()));
+            }
+        }
+    }
+
+    /// Acknowledges a delivery, and all before it.
+    ///
+    /// # Errors
+    /// The connection broke.
+    pub async fn settle_up_to(&mut self, last: &Received) -> Result<(), ClientError> {
+        let Receipt::Tag(delivery_tag) = last.receipt else { return Ok(()) };
+        self.send(&basic::Ack { delivery_tag, multiple: true }).await
+    }
+
     /// Makes sure that `queue` exists. What exists may have any properties, so it is asked for first.
-    async fn declare(&mut self, queue: &Bytes, queue_type: Option<&str>) -> Result<(), ClientError> {
+    ///
+    /// # Errors
+    /// The server refuses, or the connection broke.
+    pub async fn declare(&mut self, queue: &Bytes, queue_type: Option<&str>) -> Result<(), ClientError> {
         let not_found = Some(ReplyCode::NotFound.number());
         let declare = queue::Declare { queue: queue.clone(), ..queue::Declare::default() };
         let passive = queue::Declare { passive: true, ..declare.clone() };
@@ -68,13 +108,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AmqpClient<S> {
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Subscription for AmqpClient<S> {
     async fn next(&mut self) -> Result<Received, ClientError> {
-        loop {
-            let frame = self.next_frame().await?;
-            let is_complete = self.partial.as_mut().map(|partial| partial.add(frame)).transpose()?.unwrap_or(false);
-            if let Some(partial) = self.partial.take_if(|_| is_complete) {
-                return Ok(partial.into_received());
-            }
-        }
+        self.next_until_cancelled()
+            .await?
+            .ok_or(ClientError::Protocol("the server answered a cancel that was not sent"))
     }
 
     async fn settle(&mut self, received: &Received) -> Result<(), ClientError> {

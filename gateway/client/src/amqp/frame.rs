@@ -18,8 +18,8 @@ use crate::{ClientError, headers};
 pub(super) enum Frame {
     /// A method and its arguments.
     Method(MethodId, Bytes),
-    /// Size of the body and headers of a content.
-    Header(u64, Vec<(String, serde_json::Value)>),
+    /// Size of the body, headers, and the whole block of properties of a content.
+    Header(u64, Vec<(String, serde_json::Value)>, Bytes),
     /// A piece of a body.
     Body(Bytes),
     /// A sign of life.
@@ -46,7 +46,7 @@ pub(super) fn take(decoder: Decoder, batch: &mut Bytes, input: &mut BytesMut) ->
             let header = frame.content_header()?;
             let table = View::parse(header.properties)?.headers.unwrap_or_default();
             let table = braid_amqp::field_table::decode(table, batch)?;
-            Frame::Header(header.body_bytes, headers::shown(table))
+            Frame::Header(header.body_bytes, headers::shown(table), batch.slice_ref(header.properties))
         }
         FrameKind::Body => Frame::Body(batch.slice_ref(frame.payload)),
         FrameKind::Heartbeat => Frame::Heartbeat,

@@ -1,6 +1,7 @@
 //! A delivery whose content is still coming: its header, then its body in pieces.
 
 use braid_amqp::method::basic;
+use braid_types::{Message, Protocol};
 use bytes::{Bytes, BytesMut};
 
 use super::frame::Frame;
@@ -19,6 +20,11 @@ impl Partial {
     pub(super) fn new(deliver: &basic::Deliver) -> Self {
         let received = Received {
             redelivered: deliver.redelivered,
+            verbatim: Message {
+                exchange: deliver.exchange.clone(),
+                key: deliver.routing_key.clone(),
+                ..Message::empty(Protocol::Amqp)
+            },
             receipt: Receipt::Tag(deliver.delivery_tag),
             ..Received::settled(&headers::text(&deliver.routing_key), Vec::new(), Bytes::new())
         };
@@ -28,7 +34,8 @@ impl Partial {
     /// Adds a part of the content. True: that was the last one.
     pub(super) fn add(&mut self, frame: Frame) -> Result<bool, ClientError> {
         match frame {
-            Frame::Header(body_bytes, headers) => {
+            Frame::Header(body_bytes, headers, block) => {
+                self.received.verbatim.header = block;
                 self.received.headers = headers;
                 self.missing_bytes = body_bytes;
             }
@@ -49,6 +56,7 @@ impl Partial {
 
     /// The delivery, once it is complete.
     pub(super) fn into_received(self) -> Received {
-        Received { body: self.body.freeze(), ..self.received }
+        let body = self.body.freeze();
+        Received { verbatim: Message { body: body.clone(), ..self.received.verbatim }, body, ..self.received }
     }
 }

@@ -172,6 +172,7 @@ async fn a_missing_queue_is_declared_bound_and_consumed() {
         body: Bytes::from_static(b"hello"),
         redelivered: true,
         receipt: Receipt::Tag(1),
+        verbatim: braid_types::Message { key: "a.b".into(), body: "hello".into(), ..received.verbatim.clone() },
     };
     assert_eq!(received, expected);
     client.settle(&received).await.unwrap();

@@ -9,7 +9,7 @@ use braid_mqtt::{
     },
     properties,
 };
-use braid_types::Transmit;
+use braid_types::{Message, Protocol, Transmit};
 use bytes::{BufMut, Bytes, BytesMut};
 
 use crate::{ClientError, Login, Outgoing, limits::MQTT_PACKET_BYTES_MAX};
@@ -36,11 +36,16 @@ pub(super) fn take(input: &mut BytesMut) -> Result<Option<Packet>, ClientError> 
     }))
 }
 
-/// CONNECT with a clean start and no name.
-pub(super) fn connect(login: &Login, keepalive_s: u16, receive_maximum: u16) -> Result<BytesMut, ClientError> {
+/// CONNECT, with the name of a session and the seconds by which it outlives the connection.
+pub(super) fn connect(
+    login: &Login,
+    (name, expiry_s): (&str, u32),
+    keepalive_s: u16,
+    receive_maximum: u16,
+) -> Result<BytesMut, ClientError> {
     let [user, password] = [&login.user, &login.password].map(|text| text.as_deref().map(short).transpose());
     let mut out = BytesMut::new();
-    connect::put(&mut out, keepalive_s, receive_maximum, user?, password?);
+    connect::put(&mut out, (short(name)?, expiry_s), keepalive_s, receive_maximum, user?, password?);
     Ok(out)
 }
 
@@ -50,12 +55,19 @@ pub(super) fn publish(message: &Outgoing, qos: u8, retain: bool, packet_id: u16)
     for (name, value) in &message.headers {
         properties::put_user(&mut block, short(name)?, Some(short(value)?));
     }
+    let (key, header, body) = (Bytes::copy_from_slice(short(&message.address)?), block.freeze(), message.body.clone());
+    verbatim(&Message { key, header, body, qos, retain, ..Message::empty(Protocol::Mqtt) }, packet_id)
+}
+
+/// The same, of a message with a ready block of properties.
+pub(super) fn verbatim(message: &Message, packet_id: u16) -> Result<Bytes, ClientError> {
+    let Message { qos, retain, header: ref block, .. } = *message;
     let publish = publish::Outgoing {
         dup: false,
         qos,
         retain,
         topic_prefix: b"",
-        topic: short(&message.address)?,
+        topic: &message.key,
         alias: OutgoingAlias::None,
         packet_id,
         properties_bytes: block.len(),
@@ -63,7 +75,7 @@ pub(super) fn publish(message: &Outgoing, qos: u8, retain: bool, packet_id: u16)
         body: &message.body,
     };
     let mut out = Transmit::new();
-    if !publish.put(&mut out, Version::V5, MQTT_PACKET_BYTES_MAX, |out| out.put_slice(&block)) {
+    if !publish.put(&mut out, Version::V5, MQTT_PACKET_BYTES_MAX, |out| out.put_slice(block)) {
         return Err(ClientError::Input(format!("MQTT takes at most {MQTT_PACKET_BYTES_MAX} bytes, headers included")));
     }
     Ok(out.take())

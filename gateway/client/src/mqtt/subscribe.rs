@@ -12,7 +12,7 @@ use super::{
 use crate::{ClientError, Receipt, Received, Subscription, headers, in_time, limits};
 
 impl<S: AsyncRead + AsyncWrite + Unpin> MqttClient<S> {
-    /// Subscribes to `filter` with at most `qos`.
+    /// Subscribes to `filter` with at most `qos`, whose higher bits are the other options of a subscription.
     ///
     /// # Errors
     /// The server does not let it, or the connection broke.
@@ -47,12 +47,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> MqttClient<S> {
             _ if self.unreleased.insert(publish.packet_id) => Receipt::PacketOnce(publish.packet_id),
             _ => return None,
         };
-        let message = Message { header: publish.properties, ..Message::empty(Protocol::Mqtt) };
+        let (key, body, qos, retain) = (publish.topic.clone(), publish.body.clone(), publish.qos, publish.retain);
+        let message = Message { header: publish.properties, key, body, qos, retain, ..Message::empty(Protocol::Mqtt) };
         Some(Received {
             address: headers::text(&publish.topic),
             headers: headers::shown(braid_mqtt::neutral(&message).headers),
             body: publish.body,
             redelivered: publish.dup,
+            verbatim: message,
             receipt,
         })
     }

@@ -6,6 +6,7 @@
 //! ```
 
 use braid_nats::header_block::{VERSION, lines, put_header, put_line, split, status};
+use braid_types::{Message, Protocol};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::{ClientError, Outgoing, Received, headers::text, limits};
@@ -22,7 +23,7 @@ const NOT_NATS: ClientError = ClientError::Protocol("the server does not speak N
 #[derive(Debug)]
 pub(super) enum Line {
     Info(Bytes),
-    Message(Received),
+    Message(Box<Received>),
     Error(String),
     Ping,
     Pong,
@@ -67,12 +68,20 @@ pub(super) fn publish(message: &Outgoing, payload_bytes_max: usize) -> Result<By
         }
         put_line(b"", &mut headers);
     }
+    let (key, header, body) = (message.address.clone().into(), headers.freeze(), message.body.clone());
+    verbatim(&Message { key, header, body, ..Message::empty(Protocol::Nats) }, payload_bytes_max)
+}
+
+/// The same, of a message with a ready block of headers.
+pub(super) fn verbatim(message: &Message, payload_bytes_max: usize) -> Result<BytesMut, ClientError> {
+    let headers = &message.header;
     let total_bytes = headers.len() + message.body.len();
     if payload_bytes_max > 0 && total_bytes > payload_bytes_max {
         let reason = format!("the server takes at most {payload_bytes_max} bytes, not {total_bytes}");
         return Err(ClientError::Input(reason));
     }
-    let address = &message.address;
+    let address = format!("{} {}", text(&message.key), text(&message.reply));
+    let address = address.trim_ascii_end();
     let line = if headers.is_empty() {
         format!("PUB {address} {total_bytes}\r\n")
     } else {
@@ -80,7 +89,7 @@ pub(super) fn publish(message: &Outgoing, payload_bytes_max: usize) -> Result<By
     };
     let mut out = BytesMut::with_capacity(line.len() + total_bytes + 2);
     out.put_slice(line.as_bytes());
-    out.put_slice(&headers);
+    out.put_slice(headers);
     out.put_slice(&message.body);
     out.put_slice(b"\r\n");
     Ok(out)
@@ -114,11 +123,15 @@ fn message(input: &mut BytesMut, line_bytes: usize, with_headers: bool) -> Resul
         return Ok(None);
     }
     let subject = (*subject).to_owned();
+    let reply = words.get(3).filter(|_| words.len() == 5 + usize::from(with_headers));
+    let reply = Bytes::from(reply.copied().unwrap_or_default().to_owned());
     input.advance(line_bytes);
     let mut body = input.split_to(total_bytes).freeze();
     input.advance(2);
-    let headers = headers(&body.split_to(header_bytes));
-    Ok(Some(Line::Message(Received::settled(&subject, headers, body))))
+    let header = body.split_to(header_bytes);
+    let received = Received::settled(&subject, headers(&header), body.clone());
+    let verbatim = Message { key: subject.into(), reply, header, body, ..Message::empty(Protocol::Nats) };
+    Ok(Some(Line::Message(Box::new(Received { verbatim, ..received }))))
 }
 
 /// Names and values; a status behind the version becomes the header `Status`.

@@ -66,17 +66,15 @@ async fn messages_are_received_also_while_ending() {
     ])
     .await;
     client.subscribe("a.>", Some("g"), Some(9)).await.unwrap();
-    let received = |address: &str, headers: &[(&str, &str)], body: &'static str| Received {
-        address: address.to_owned(),
-        headers: headers.iter().map(|(name, value)| ((*name).to_owned(), (*value).into())).collect(),
-        body: Bytes::from(body),
-        redelivered: false,
-        receipt: super::super::Receipt::None,
+    let received = |address: &str, headers: &[(&str, &str)], body: &'static str| {
+        let headers = headers.iter().map(|(name, value)| ((*name).to_owned(), (*value).into())).collect();
+        Received::settled(address, headers, Bytes::from(body))
     };
-    assert_eq!(client.next().await.unwrap(), received("a.b", &[], "hi"));
-    assert_eq!(client.next().await.unwrap(), received("a.c", &[("k", "v"), ("k", "w")], "\r\n\r\n"));
-    assert_eq!(client.next().await.unwrap(), received("a.d", &[("Status", "503")], ""));
-    assert_eq!(client.finish().await.unwrap(), [received("a.e", &[], "")]);
+    let shown = |one: Received| Received::settled(&one.address, one.headers, one.body);
+    assert_eq!(shown(client.next().await.unwrap()), received("a.b", &[], "hi"));
+    assert_eq!(shown(client.next().await.unwrap()), received("a.c", &[("k", "v"), ("k", "w")], "\r\n\r\n"));
+    assert_eq!(shown(client.next().await.unwrap()), received("a.d", &[("Status", "503")], ""));
+    assert_eq!(client.finish().await.unwrap().into_iter().map(shown).collect::<Vec<_>>(), [received("a.e", &[], "")]);
     script.await.unwrap();
 }
 

@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 
-use super::http_server::HttpServer;
+use super::http_server::{HttpServer, View};
 
 /// Say what users may do.
 #[derive(Clone, Debug, Subcommand)]
@@ -14,7 +14,7 @@ pub(crate) enum PermissionCommand {
     /// Take all rights in a vhost from a user.
     Clear(PermissionOf),
     /// What all users may do.
-    List(HttpServer),
+    List(View),
 }
 
 /// Regular expressions that find the names of what is allowed; `.*` is everything, an empty one nothing
@@ -81,7 +81,7 @@ pub(crate) enum LimitCommand {
     /// Of all in a vhost. What is not given has no limit.
     Vhost(LimitOf),
     /// All limits.
-    List(HttpServer),
+    List(View),
 }
 
 /// `braidmq limit user`, `braidmq limit vhost`
@@ -126,7 +126,7 @@ pub(crate) enum VhostCommand {
     /// Remove a vhost with its queues and messages.
     Remove(VhostName),
     /// All vhosts.
-    List(HttpServer),
+    List(View),
 }
 
 /// `braidmq vhost add`, `braidmq vhost remove`

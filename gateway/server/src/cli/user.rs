@@ -2,7 +2,10 @@
 
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 
-use super::{http_server::HttpServer, permission::Patterns};
+use super::{
+    http_server::{HttpServer, View},
+    permission::Patterns,
+};
 
 /// Say who may log in.
 #[derive(Clone, Debug, Subcommand)]
@@ -14,7 +17,7 @@ pub(crate) enum UserCommand {
     /// Say what a user may do in administration, from other machines too: administrator, monitoring; nothing without a tag.
     Tag(UserTags),
     /// All users.
-    List(HttpServer),
+    List(View),
     /// Remove a user.
     Remove(UserName),
 }

@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 use std::io::Write;
 
 use braid_admin::{ClusterDocument, NodeDocument};
-use braid_client::ClientError;
+
 use braid_service::{AccessSettings, Recovery, recover_cluster};
 
 use super::{
     error::CommandError,
-    node_api::{ask, tell},
+    node_api::{ask, read, tell},
     printable::{self, table},
 };
 use crate::cli::{ClusterCommand, ClusterForget, ClusterShrink, ClusterStatus, HttpServer};
@@ -55,13 +55,9 @@ pub(crate) async fn run(command: &ClusterCommand, output: &mut impl Write) -> Re
     Ok(())
 }
 
-fn read(body: &str) -> Result<ClusterDocument, ClientError> {
-    serde_json::from_str(body).map_err(|_| ClientError::Protocol("the server there is no BraidMQ, or another version"))
-}
-
 /// Has the nodes leave whose names end in `count` or a higher number, the highest first. One that does not run is forgotten.
 async fn shrink(count: u64, server: &HttpServer, output: &mut impl Write) -> Result<(), CommandError> {
-    let cluster = read(&ask(server, "/v1/cluster").await?)?;
+    let cluster: ClusterDocument = read(&ask(server, "/v1/cluster").await?)?;
     if cluster.nodes.len() as u64 > count && cluster.nodes.iter().any(|node| place(&node.address).is_none()) {
         let text = "nodes have names without numbers: have each leave by itself (`cluster leave`)";
         return Err(CommandError::Outcome(text.to_owned()));

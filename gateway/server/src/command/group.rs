@@ -3,15 +3,14 @@
 use std::io::Write;
 
 use braid_admin::{ExplainedDocument, ExplanationDocument, GroupDocument, GroupsDocument, MemberDocument, escaped};
-use braid_client::ClientError;
-use serde::de::DeserializeOwned;
 
 use super::{
     error::CommandError,
-    node_api::ask,
+    group_change,
+    node_api::print,
     printable::{self, table},
 };
-use crate::cli::{GroupCommand, GroupList, GroupShow, View};
+use crate::cli::{GroupCommand, GroupList};
 
 /// Asks and prints.
 ///
@@ -21,35 +20,17 @@ pub(crate) async fn run(command: &GroupCommand, output: &mut impl Write) -> Resu
     match command {
         GroupCommand::List(GroupList { vhost, view }) => {
             let query = vhost.as_ref().map(|vhost| format!("?vhost={}", escaped(vhost))).unwrap_or_default();
-            let body = ask(&view.server, &format!("/v1/groups{query}")).await?;
-            print(&body, view, output, list)
+            print(view, &format!("/v1/groups{query}"), output, list).await
         }
-        GroupCommand::Show(GroupShow { name, vhost, view }) => {
-            let body = ask(&view.server, &format!("/v1/groups/{}/{}", escaped(vhost), escaped(name))).await?;
-            print(&body, view, output, show)
+        GroupCommand::Show(group) => print(&group.view, &group_change::path("/v1/groups", group), output, show).await,
+        GroupCommand::Explain(group) => {
+            print(&group.view, &(group_change::path("/v1/groups", group) + "/explanation"), output, explain).await
         }
-        GroupCommand::Explain(GroupShow { name, vhost, view }) => {
-            let body =
-                ask(&view.server, &format!("/v1/groups/{}/{}/explanation", escaped(vhost), escaped(name))).await?;
-            print(&body, view, output, explain)
-        }
+        GroupCommand::Declare(declare) => group_change::declare(declare, output).await,
+        GroupCommand::Purge(group) => group_change::purge(group, output).await,
+        GroupCommand::Delete { group, force } => group_change::delete(group, *force, output).await,
+        GroupCommand::Move(wanted) => group_change::move_messages(wanted, output).await,
     }
-}
-
-fn print<D: DeserializeOwned>(
-    body: &str,
-    view: &View,
-    output: &mut impl Write,
-    for_people: impl FnOnce(&D) -> String,
-) -> Result<(), CommandError> {
-    if view.json {
-        writeln!(output, "{}", body.trim_end())?;
-        return Ok(());
-    }
-    let document = serde_json::from_str(body)
-        .map_err(|_| ClientError::Protocol("the server there is no BraidMQ, or another version"))?;
-    output.write_all(for_people(&document).as_bytes())?;
-    Ok(())
 }
 
 fn list(document: &GroupsDocument) -> String {
@@ -78,7 +59,7 @@ fn row(group: &GroupDocument) -> Vec<String> {
 }
 
 /// How many members speak what: `amqp 3, nats 1`.
-fn protocols(group: &GroupDocument) -> String {
+pub(super) fn protocols(group: &GroupDocument) -> String {
     let count = |protocol: &str| group.members.iter().filter(|member| member.protocol == protocol).count();
     let counts = ["amqp", "mqtt", "nats"].map(|protocol| (protocol, count(protocol)));
     let present = counts.iter().filter(|(_, count)| *count > 0).map(|(protocol, count)| format!("{protocol} {count}"));

@@ -5,20 +5,18 @@ use std::io::Write;
 use braid_admin::{
     AllRightsDocument, QuotaDocument, QuotaHolder, QuotasDocument, RightsDocument, RightsWish, TopicsDocument, escaped,
 };
-use braid_client::ClientError;
+
 use serde::Deserialize;
 
 use super::{
     error::CommandError,
-    node_api::{ask, tell},
-    printable,
+    node_api::{ask, print, read, tell},
+    printable, progress,
 };
 use crate::cli::{
     HttpServer, ImportFile, LimitCommand, LimitOf, Patterns, PermissionCommand, PermissionOf, PermissionSet,
     PermissionTopic, VhostCommand, VhostName,
 };
-
-const NOT_OURS: ClientError = ClientError::Protocol("the server there is no BraidMQ, or another version");
 
 #[derive(Deserialize)]
 struct ImportedDocument {
@@ -46,10 +44,8 @@ pub(crate) async fn run(command: &PermissionCommand, output: &mut impl Write) ->
             tell(&of.server, "DELETE", &path(of), "").await?;
             writeln!(output, "{} may do nothing in {}", printable::line(&of.user), printable::line(&of.vhost))?;
         }
-        PermissionCommand::List(server) => {
-            let body = ask(server, "/v1/rights").await?;
-            let document: AllRightsDocument = serde_json::from_str(&body).map_err(|_| NOT_OURS)?;
-            document.rights.iter().try_for_each(|rights| show(rights, output))?;
+        PermissionCommand::List(view) => {
+            print(view, "/v1/rights", output, |all: &AllRightsDocument| all.rights.iter().map(show).collect()).await?
         }
     }
     Ok(())
@@ -70,10 +66,8 @@ pub(crate) async fn run_on_vhosts(command: &VhostCommand, output: &mut impl Writ
             tell(server, "DELETE", &path(name), "").await?;
             writeln!(output, "removed {}", printable::line(name))?;
         }
-        VhostCommand::List(server) => {
-            let body = ask(server, "/v1/vhosts").await?;
-            let document: VhostsDocument = serde_json::from_str(&body).map_err(|_| NOT_OURS)?;
-            document.vhosts.iter().try_for_each(|name| writeln!(output, "{}", printable::line(name)))?;
+        VhostCommand::List(view) => {
+            print(view, "/v1/vhosts", output, |all: &VhostsDocument| printable::lines(&all.vhosts)).await?
         }
     }
     Ok(())
@@ -87,18 +81,11 @@ pub(crate) async fn limit(command: &LimitCommand, output: &mut impl Write) -> Re
     let (of, wanted) = match command {
         LimitCommand::User(wanted) => (QuotaHolder::User, wanted),
         LimitCommand::Vhost(wanted) => (QuotaHolder::Vhost, wanted),
-        LimitCommand::List(server) => {
-            let body = ask(server, "/v1/quotas").await?;
-            let QuotasDocument { quotas } = serde_json::from_str(&body).map_err(|_| NOT_OURS)?;
-            for QuotaDocument { of, name, connections, queues, messages_per_s, bytes_per_s } in quotas {
-                let (kind, name) = (if of == QuotaHolder::User { "user" } else { "vhost" }, printable::line(&name));
-                let all = [("connections", connections.into()), ("queues", queues.into())];
-                let all = all.into_iter().chain([("messages/s", messages_per_s.into()), ("bytes/s", bytes_per_s)]);
-                let said: Vec<String> =
-                    all.filter(|(_, most): &(_, u64)| *most > 0).map(|(what, most)| format!("{most} {what}")).collect();
-                writeln!(output, "{kind} {name}: {}", said.join(", "))?;
-            }
-            return Ok(());
+        LimitCommand::List(view) => {
+            return print(view, "/v1/quotas", output, |all: &QuotasDocument| {
+                all.quotas.iter().map(show_quota).collect()
+            })
+            .await;
         }
     };
     let LimitOf { name, connections, queues, messages_per_s, bytes_per_s, server } = wanted;
@@ -132,8 +119,10 @@ pub(crate) async fn import(
     } else {
         std::fs::read_to_string(file)?
     };
+    let waiting = progress::spinner("importing");
     let body = tell(server, "POST", "/v1/definitions", &text).await?;
-    let ImportedDocument { left_out } = serde_json::from_str(&body).map_err(|_| NOT_OURS)?;
+    drop(waiting);
+    let ImportedDocument { left_out } = read(&body)?;
     if left_out.is_empty() {
         writeln!(output, "everything is there")?;
         return Ok(());
@@ -162,14 +151,24 @@ fn path(PermissionOf { user, vhost, .. }: &PermissionOf) -> String {
 }
 
 /// One line for a user in a vhost, and one for each exchange whose topics it may not use all.
-fn show(rights: &RightsDocument, output: &mut impl Write) -> std::io::Result<()> {
+fn show(rights: &RightsDocument) -> String {
     let RightsDocument { user, vhost, configure, write, read, topics } = rights;
-    let (user, vhost) = (printable::line(user), printable::line(vhost));
-    let [configure, write, read] = [configure, write, read].map(|pattern| printable::line(pattern));
-    writeln!(output, "{user} in {vhost}: configure '{configure}', write '{write}', read '{read}'")?;
+    let mut lines = vec![format!("{user} in {vhost}: configure '{configure}', write '{write}', read '{read}'")];
     for (exchange, TopicsDocument { write, read }) in topics {
-        let [exchange, write, read] = [exchange, write, read].map(|text| printable::line(text));
-        writeln!(output, "{user} in {vhost}, topics of {exchange}: write '{write}', read '{read}'")?;
+        lines.push(format!("{user} in {vhost}, topics of {exchange}: write '{write}', read '{read}'"));
     }
-    Ok(())
+    printable::lines(&lines)
+}
+
+fn show_quota(quota: &QuotaDocument) -> String {
+    let kind = if quota.of == QuotaHolder::User { "user" } else { "vhost" };
+    let all = [
+        ("connections", quota.connections.into()),
+        ("queues", quota.queues.into()),
+        ("messages/s", quota.messages_per_s.into()),
+        ("bytes/s", quota.bytes_per_s),
+    ];
+    let said: Vec<String> =
+        all.iter().filter(|(_, most)| *most > 0).map(|(what, most)| format!("{most} {what}")).collect();
+    printable::lines(&[format!("{kind} {}: {}", quota.name, said.join(", "))])
 }

@@ -14,6 +14,26 @@ pub(super) fn line(text: &str) -> String {
     shown
 }
 
+/// Each text on a line of its own.
+pub(super) fn lines(texts: &[String]) -> String {
+    texts.iter().map(|text| line(text) + "\n").collect()
+}
+
+/// A value of JSON in a table: a text without its quotes, and a dash for nothing.
+pub(super) fn cell(value: &serde_json::Value) -> String {
+    match value {
+        serde_json::Value::String(text) => text.clone(),
+        serde_json::Value::Null => "-".to_owned(),
+        other => other.to_string(),
+    }
+}
+
+/// A time, from milliseconds since the Unix epoch.
+pub(super) fn time(at_ms: u64) -> String {
+    let at = time::OffsetDateTime::from_unix_timestamp((at_ms / 1_000).cast_signed());
+    at.map(|at| format!("{} {:02}:{:02}:{:02}Z", at.date(), at.hour(), at.minute(), at.second())).unwrap_or_default()
+}
+
 /// A body: text if it is UTF-8, otherwise its bytes with escapes.
 pub(super) fn body(body: &[u8]) -> String {
     str::from_utf8(body).map_or_else(|_| body.escape_ascii().to_string(), line)

@@ -3,11 +3,10 @@
 use std::io::{self, IsTerminal, Write};
 
 use braid_admin::{RightsWish, UsersDocument, escaped};
-use braid_client::ClientError;
 
 use super::{
     error::CommandError,
-    node_api::{ask, tell},
+    node_api::{print, tell},
     permission::wish,
     printable,
 };
@@ -33,13 +32,8 @@ pub(crate) async fn run(command: &UserCommand, output: &mut impl Write) -> Resul
             tell(server, "PUT", &format!("{}/tags", path(name)), &body).await?;
             writeln!(output, "tagged {}", printable::line(name))?;
         }
-        UserCommand::List(server) => {
-            let body = ask(server, "/v1/users").await?;
-            let document: UsersDocument = serde_json::from_str(&body)
-                .map_err(|_| ClientError::Protocol("the server there is no BraidMQ, or another version"))?;
-            for name in document.users {
-                writeln!(output, "{}", printable::line(&name))?;
-            }
+        UserCommand::List(view) => {
+            print(view, "/v1/users", output, |all: &UsersDocument| printable::lines(&all.users)).await?
         }
         UserCommand::Remove(UserName { name, server }) => {
             tell(server, "DELETE", &path(name), "").await?;

@@ -340,3 +340,11 @@ section! {
         format: LogFormat = LogFormat::Text;
     }
 }
+
+section! {
+    /// `[traces]`: OpenTelemetry.
+    Traces {
+        /// Where spans of messages are sent: OTLP over HTTP.
+        endpoint: OptionalText = OptionalText::default();
+    }
+}

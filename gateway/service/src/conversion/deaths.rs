@@ -6,16 +6,21 @@
 use braid_types::{ConnectionId, DeathHistory, DeathRecord, HeaderValue, Headers, Message, Protocol};
 use bytes::Bytes;
 
+/// The deaths of a dead letter, newest first.
+pub(crate) fn deaths(message: &Message) -> Vec<DeathRecord> {
+    match message.origin {
+        Protocol::Amqp => braid_amqp::deaths(message),
+        Protocol::Mqtt => braid_mqtt::deaths(message),
+        Protocol::Nats => braid_nats::deaths(message),
+    }
+}
+
 /// Has `headers`, the neutral ones of `message`, show its deaths as receivers that speak `protocol` know them.
 pub(super) fn translate(message: &Message, protocol: Protocol, headers: &mut Headers) {
     if message.publisher != ConnectionId::BROKER {
         return;
     }
-    let deaths = match message.origin {
-        Protocol::Amqp => braid_amqp::deaths(message),
-        Protocol::Mqtt => braid_mqtt::deaths(message),
-        Protocol::Nats => braid_nats::deaths(message),
-    };
+    let deaths = deaths(message);
     let is_record = |name: &Bytes| name.as_ref() == DeathHistory::RECORDS.as_bytes();
     let Some(first) = headers.iter().position(|(name, _)| is_record(name)).filter(|_| !deaths.is_empty()) else {
         return;

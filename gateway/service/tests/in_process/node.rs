@@ -27,6 +27,7 @@ fn options(data_dir: &Path) -> Options {
         segment_bytes: Some(16 * 1024 * 1024),
         cache_bytes: 1024 * 1024,
         settings: Settings {
+            is_traced: false,
             session_queue: SessionQueueSettings { messages_max: 1_000, size_bytes_max: 1 << 20 },
             second_window: SecondWindowSettings { messages_max: 0, prefetch_min: 1, quick_ms: 1 },
             mqtt_join_declared: true,

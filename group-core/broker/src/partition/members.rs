@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use braid_machine::MemberView;
-use braid_types::{CloseReason, ConnectionId, Event, MemberId, Protocol};
+use braid_types::{CloseReason, ConnectionId, Event, MemberId, Protocol, Timestamp};
 use bytes::Bytes;
 use hashbrown::HashMap;
 
@@ -96,7 +96,7 @@ impl Members {
     }
 
     /// A member as listings show it.
-    pub(super) fn listing(&self, member: &MemberView<'_>) -> MemberListing {
+    pub(super) fn listing(&self, member: &MemberView<'_>, now: Timestamp) -> MemberListing {
         let connection = self.connections.get(&member.receiver.connection);
         let info = connection.map(|connection| connection.mailbox.info());
         let label = connection.and_then(|connection| connection.labels.get(&member.id));
@@ -108,6 +108,7 @@ impl Members {
             label: label.map(|label| String::from_utf8_lossy(label).into_owned()).unwrap_or_default(),
             credit_messages: member.credit_messages,
             unacked: member.unacked,
+            held_ms: member.unacked_since.map_or(0, |since| now.since_ms(since)),
             priority: member.priority,
             filter: member.filter.map(|filter| {
                 filter

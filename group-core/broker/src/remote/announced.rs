@@ -57,6 +57,17 @@ impl Announced {
         }
     }
 
+    /// Some of the filters that are wanted, each with its vhost.
+    pub(crate) fn filters(&self, count_max: usize) -> Vec<(Bytes, Filter)> {
+        self.state
+            .lock()
+            .wanted
+            .keys()
+            .take(count_max)
+            .map(|(vhost, filter, ..)| (vhost.clone(), filter.clone()))
+            .collect()
+    }
+
     /// Others are to publish a client's will when this node dies; an empty one: not any more.
     pub(crate) fn entrust(&self, client: ClientName, will: Bytes) {
         let mut state = self.state.lock();

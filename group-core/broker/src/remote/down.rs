@@ -94,6 +94,7 @@ pub(super) fn put_inspected(out: &mut BytesMut, number: u64, groups: &[(GroupId,
         }
         // Last, where nodes of earlier versions do not look.
         groups.iter().for_each(|(_, inspected)| put_figures(out, &inspected.figures));
+        groups.iter().flat_map(|(_, inspected)| &inspected.members).for_each(|member| out.put_u64_le(member.held_ms));
     });
 }
 
@@ -122,6 +123,11 @@ pub(super) fn next(input: &mut Bytes, here: Timestamp) -> Decoded<Option<Down>> 
                 if !reader.0.is_empty() {
                     for (_, inspected) in &mut groups {
                         inspected.figures = read_figures(&mut reader)?;
+                    }
+                }
+                if !reader.0.is_empty() {
+                    for member in groups.iter_mut().flat_map(|(_, inspected)| &mut inspected.members) {
+                        member.held_ms = reader.u64()?;
                     }
                 }
                 Down::Inspected { number, groups }
@@ -281,6 +287,7 @@ fn read_listing(reader: &mut Reader) -> Decoded<MemberListing> {
         label: reader.text()?,
         credit_messages: reader.u64()?.checked_sub(1),
         unacked: reader.u64()?,
+        held_ms: 0,
         priority: reader.u32()?.cast_signed(),
         filter: optional(reader)?,
         skipped: optional(reader)?.map(Cow::Owned),

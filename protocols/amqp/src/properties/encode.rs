@@ -106,6 +106,16 @@ pub fn with_delivery_mode(block: &[u8], mode: u8) -> Result<BytesMut, DecodeErro
     Ok(out)
 }
 
+/// `block` without its `user-id`; `None`: it has none, or cannot be read.
+#[must_use]
+pub fn without_user_id(block: &[u8]) -> Option<Bytes> {
+    let user = View::parse(block).ok()?.user_id?;
+    // It is a part of the block, behind the octet with its length.
+    let start = (user.as_ptr() as usize).checked_sub(block.as_ptr() as usize + 1)?;
+    let flags = u16::from_be_bytes(*block.first_chunk()?) & !USER_ID;
+    Some([&flags.to_be_bytes(), block.get(2..start)?, block.get(start + 1 + user.len()..)?].concat().into())
+}
+
 /// Appends `block` without the header `name`; all else stays byte for byte.
 pub(crate) fn without_header(block: &[u8], name: &[u8], out: &mut BytesMut) -> Result<(), DecodeError> {
     change_headers(block, name, None, out)
@@ -123,7 +133,10 @@ pub(crate) fn with_reply_to(block: &[u8], reply_to: &[u8], out: &mut BytesMut) -
 }
 
 /// Appends `block` with the header `changed` set to `value`, or without it.
-fn change_headers(
+///
+/// # Errors
+/// `block` cannot be read.
+pub fn change_headers(
     block: &[u8],
     changed: &[u8],
     value: Option<&HeaderValue>,

@@ -27,18 +27,29 @@ mod flag {
     pub(super) const USER: u8 = 1 << 7;
 }
 
-/// Appends the CONNECT of a client of MQTT 5 whose session is new, gets its name from the server, and ends with the
-/// connection.
-pub fn put(out: &mut BytesMut, keep_alive_s: u16, receive_maximum: u16, user: Option<&[u8]>, password: Option<&[u8]>) {
+/// Appends the CONNECT of a client of MQTT 5 with the session of that name, which outlives the connection by `expiry_s`.
+/// Without a name it is a new one.
+pub fn put(
+    out: &mut BytesMut,
+    (name, expiry_s): (&[u8], u32),
+    keep_alive_s: u16,
+    receive_maximum: u16,
+    user: Option<&[u8]>,
+    password: Option<&[u8]>,
+) {
     let user_flag = if user.is_some() { flag::USER } else { 0 };
     let password_flag = if password.is_some() { flag::PASSWORD } else { 0 };
     let mut body = BytesMut::new();
     codec::put_binary(&mut body, b"MQTT");
-    body.put_slice(&[5, flag::CLEAN_START | user_flag | password_flag]);
+    body.put_slice(&[5, if name.is_empty() { flag::CLEAN_START } else { 0 } | user_flag | password_flag]);
     body.put_u16(keep_alive_s);
-    body.put_slice(&[3, id::RECEIVE_MAXIMUM]);
+    body.put_slice(&[if expiry_s > 0 { 8 } else { 3 }, id::RECEIVE_MAXIMUM]);
     body.put_u16(receive_maximum);
-    codec::put_binary(&mut body, b"");
+    if expiry_s > 0 {
+        body.put_u8(id::SESSION_EXPIRY);
+        body.put_u32(expiry_s);
+    }
+    codec::put_binary(&mut body, name);
     for credential in [user, password].into_iter().flatten() {
         codec::put_binary(&mut body, credential);
     }

@@ -27,12 +27,20 @@ impl Session {
     /// # Errors
     /// When the broker does not answer.
     pub(crate) fn open(address: SocketAddr) -> io::Result<Self> {
+        Self::open_as(address, None)
+    }
+
+    /// The same as another user.
+    pub(crate) fn open_as(address: SocketAddr, login: Option<&(String, String)>) -> io::Result<Self> {
+        let login =
+            login.map_or_else(|| "\0guest\0guest".to_owned(), |(user, password)| format!("\0{user}\0{password}"));
+        let length = u32::try_from(login.len()).map_err(io::Error::other)?.to_be_bytes();
         let mut session = Self { link: Link::connect(address)? };
         session.link.send(b"AMQP\x00\x00\x09\x01")?;
         session.answer([0, 10, 0, 10])?;
         session.link.send(&method(
             0,
-            b"\x00\x0a\x00\x0b\x00\x00\x00\x00\x05PLAIN\x00\x00\x00\x0c\x00guest\x00guest\x05en_US",
+            &[&b"\x00\x0a\x00\x0b\x00\x00\x00\x00\x05PLAIN"[..], &length, login.as_bytes(), b"\x05en_US"].concat(),
         )?)?;
         session.answer([0, 10, 0, 30])?;
         session.link.send(&method(0, b"\x00\x0a\x00\x1f\x00\x0a\x00\x02\x00\x00\x00\x00")?)?;

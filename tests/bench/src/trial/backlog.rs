@@ -57,7 +57,8 @@ pub(super) fn run(plan: &Plan, say: &dyn Fn(&str)) -> io::Result<()> {
 fn usual(plan: &Plan, broker: &Broker) -> io::Result<u64> {
     let scene = SCENES.iter().find(|scene| scene.name == "A1").ok_or_else(|| io::Error::other("no scene A1"))?;
     let (address, consume) = (broker.amqp, broker.amqp);
-    let target = Target { side: "ours", address, consume, pids: vec![broker.pid()?], http: Some(broker.http) };
+    let target =
+        Target { login: None, side: "ours", address, consume, pids: vec![broker.pid()?], http: Some(broker.http) };
     load::run(scene, &target, plan.durations).map(|measure| measure.messages_per_s).map_err(io::Error::other)
 }
 

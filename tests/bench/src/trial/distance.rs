@@ -26,6 +26,7 @@ pub(super) fn run(plan: &Plan, say: &dyn Fn(&str)) -> io::Result<()> {
             _ => continue,
         };
         let far = Target {
+            login: None,
             side: "far",
             address: address(publish, scene),
             consume: address(&follows, scene),
@@ -33,7 +34,8 @@ pub(super) fn run(plan: &Plan, say: &dyn Fn(&str)) -> io::Result<()> {
             http: None,
         };
         let here = address(&alone, scene);
-        let here = Target { side: "here", address: here, consume: here, pids: vec![alone.pid()?], http: None };
+        let here =
+            Target { login: None, side: "here", address: here, consume: here, pids: vec![alone.pid()?], http: None };
         let measure = |target| load::run(scene, target, plan.durations).map_err(io::Error::other);
         say(&compare(scene, &[("far", measure(&far)?), ("here", measure(&here)?)]));
     }

@@ -14,7 +14,7 @@ pub(super) fn run(plan: &Plan, say: &dyn Fn(&str)) -> io::Result<()> {
     let (second, third) = (Broker::start("second", &joins)?, Broker::start("third", &joins)?);
     let target = |side, publish: &Broker, consume: &Broker| -> io::Result<Target> {
         let pids = vec![first.pid()?, second.pid()?, third.pid()?];
-        Ok(Target { side, address: publish.amqp, consume: consume.amqp, pids, http: Some(first.http) })
+        Ok(Target { login: None, side, address: publish.amqp, consume: consume.amqp, pids, http: Some(first.http) })
     };
     let mut targets = vec![target("near", &first, &first)?, target("far", &second, &third)?];
     targets.extend(Target::from_environment("peer", A3.protocol).map_err(io::Error::other)?);

@@ -37,6 +37,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "braid-proto",
         ],
     ),
+    ("braid-migrate", &["braid-types", "braid-amqp", "braid-mqtt", "braid-client"]),
     ("braid-admin", &["braid-types", "braid-amqp", "braid-catalog", "braid-broker", "braid-service"]),
     (
         "braid-server",
@@ -56,6 +57,8 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "braid-client",
             "braid-service",
             "braid-admin",
+            "braid-migrate",
+            "braid-bench",
         ],
     ),
     ("braid-tidy", &[]),

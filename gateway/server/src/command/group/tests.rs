@@ -7,6 +7,7 @@ use tokio::{
 
 use super::*;
 use crate::cli::HttpServer;
+use crate::cli::{GroupShow, View};
 
 fn group() -> GroupDocument {
     let member = |protocol: &str, credit_messages| MemberDocument {
@@ -17,6 +18,7 @@ fn group() -> GroupDocument {
         label: "worker\u{1b}[2J".to_owned(),
         credit_messages,
         unacked: 2,
+        held_ms: 0,
         priority: 0,
         filter: (protocol == "mqtt").then(|| "a/#".to_owned()),
         skipped: (protocol == "mqtt").then(|| "no credit".to_owned()),
@@ -34,6 +36,7 @@ fn group() -> GroupDocument {
         delayed: 0,
         unacked: 4,
         members: vec![member("amqp", None), member("mqtt", Some(0))],
+        ..GroupDocument::default()
     }
 }
 

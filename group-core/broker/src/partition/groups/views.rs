@@ -16,7 +16,7 @@ impl Groups {
         let groups = groups.unwrap_or_else(|| self.machine.group_ids());
         let inspect = |group| {
             let view = self.machine.group(group)?;
-            let members = view.members().map(|member| self.members.listing(&member)).collect();
+            let members = view.members().map(|member| self.members.listing(&member, now)).collect();
             // A postponed message that is due still waits until its targets have it.
             let due = if view.settings().postpones { view.dead_letters() } else { 0 };
             let (ready, delayed, unacked) = (view.ready(), view.delayed() + due, view.unacked());

@@ -45,6 +45,9 @@ export const FINDINGS_UNFOLDED = 5;
 /** Further bindings are only counted. */
 export const BINDINGS_MAX = 100;
 
+/** A healthy replica under load is always some entries behind. */
+export const LAG_ENTRIES_USUAL = 100;
+
 /** Older events are found by searching. */
 export const EVENTS_MAX = 200;
 

@@ -39,7 +39,6 @@ function follow() {
     document.title = `${visit.title} · BraidMQ`;
     show();
     scrollTo(0, 0);
-    root.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
     root.querySelector("h1").focus({ preventScroll: true });
   }
   visit.poll.refresh();

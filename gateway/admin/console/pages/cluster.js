@@ -2,6 +2,7 @@
 
 import { monitors, read } from "../broker.js";
 import { tags } from "../drawing.js";
+import { LAG_ENTRIES_USUAL } from "../limits.js";
 import { findingsAbout } from "../parts/findings.js";
 import { badge, callout, card, facts, figures, state } from "../parts/layout.js";
 import { counted, duration, number, size } from "../wording.js";
@@ -59,7 +60,8 @@ function nodeCard(node, seen) {
 function lag({ node, behind }, seen) {
   if (behind === null) return span("muted", node === seen.node ? "measured from here" : "not known");
   if (behind === 0) return state("good", "none");
-  return state("warning", `${number(behind)} ${behind === 1 ? "entry" : "entries"} behind`);
+  const tone = behind > LAG_ENTRIES_USUAL ? "warning" : "good";
+  return state(tone, `${number(behind)} ${behind === 1 ? "entry" : "entries"} behind`);
 }
 
 function resourceFacts(resources) {

@@ -26,7 +26,7 @@ const STORAGE = {
 };
 
 const MEMBER_COLUMNS = [
-  { title: "Member", cell: (member) => div("badges", protocol(member.protocol), member.label) },
+  { title: "Member", cell: (member) => div("badges", protocol(member.protocol), label(member)) },
   { title: "Client", kind: "wide", cell: client },
   { title: "Joined by", cell: ({ filter }) => (filter === null ? span("muted", "name") : code({}, filter)) },
   numbers("Priority", (member) => member.priority),
@@ -114,6 +114,11 @@ function totals(group) {
     ["Published", count("published_total"), "since its node started"],
     ["Acknowledged", count("acknowledged_total"), "since its node started"],
   );
+}
+
+/** All that a NATS member has for a name is the number of its subscription. */
+function label(member) {
+  return member.protocol === "nats" ? `subscription ${member.label}` : member.label;
 }
 
 function credit({ credit_messages: left }) {

@@ -45,8 +45,8 @@ function view({ totals, busiest, samples }) {
     figures(
       ["Ready", number(now.ready), "wait in queues"],
       ["Unacknowledged", number(now.unacked), "held by their members"],
-      monitors() && ["Unroutable", number(now.unroutable), "per second reach nobody"],
-      ["Groups", number(busiest.total_count), `with ${counted(totals.object_totals.queues, "queue")}`],
+      monitors() && ["Unroutable/s", number(now.unroutable), "messages that reach nobody"],
+      ["Groups", number(busiest.total_count), `${counted(totals.object_totals.queues, "queue")} among them`],
       ["Connections", number(totals.object_totals.connections), monitors() ? "on all nodes" : "of your own"],
     ),
     div("columns", monitors() && ratesPlot(samples), depthPlot(samples)),

@@ -8,7 +8,7 @@ import { address, groupAddress } from "../route.js";
 import { capitalised, counted } from "../wording.js";
 import { badge, callout } from "./layout.js";
 
-const { a, details, div, section, span, summary } = tags;
+const { a, code, details, div, section, span, summary } = tags;
 
 export const findingsPoll = new Poll(() => read("v1/findings"), FINDINGS_REFRESH_MS);
 
@@ -44,8 +44,10 @@ export function allFindings() {
 }
 
 function describe({ severity, what, remedy }, control) {
-  const title = [span("unseen", `${capitalised(severity)}: `), what];
-  return callout(severity, title, remedy, control, { lasts: true });
+  const title = [span("unseen", `${capitalised(severity)}: `), capitalised(what)];
+  // Commands stand between backticks.
+  const advice = remedy.split("`").map((part, position) => (position % 2 ? code({}, part) : part));
+  return callout(severity, title, advice, control, { lasts: true });
 }
 
 function link({ group, node }) {

@@ -43,7 +43,9 @@ function plot(title, series, samples) {
   const dot = ([name]) =>
     Number.isFinite(read[name]) && path({ class: `dot ${name}`, d: `M${across(read)} ${down(read[name])}h0.001` });
   const legend = series.map(([name, label]) => span(name, label, strong({}, number(read[name]))));
-  return card(title, samples.length === 1 && span("muted", "Gathered while this page is open"),
+  const isYoung = last.atMs - samples[0].atMs < spanMs / 2;
+  const remark = read === last ? isYoung && span({}, "fills while you watch") : strong({}, clock(read.atMs));
+  return card(title, null,
     div("legend", legend),
     div("plot",
       div("scale", [top, top / 2, 0].map((value) => span({}, compact(value)))),
@@ -53,8 +55,7 @@ function plot(title, series, samples) {
         series.map(lines),
         series.map(dot),
       ),
-      div("times", span({}, clock(last.atMs - spanMs)), read !== last && strong({}, clock(read.atMs)),
-        span({}, clock(last.atMs))),
+      div("times", span({}, clock(last.atMs - spanMs)), remark, span({}, clock(last.atMs))),
     ),
   );
 }

@@ -16,6 +16,7 @@ use bytes::Bytes;
 use crate::cluster::{Cluster, ClusterDocument, NodeDocument};
 use crate::document::{GroupDocument, MemberDocument};
 use crate::explanation::text;
+use crate::far_members;
 use crate::grant_documents::RightsWish;
 use crate::health::Health;
 use crate::inspect::{Inspect, Named, Sample};
@@ -130,6 +131,7 @@ impl Inspection {
                     rows[at].class != StorageClass::Direct && rows[at].leader != self.node.broker().node();
             }
         }
+        far_members::name(&self.node, rows, &mut listings).await;
         for (listing, row) in listings.iter_mut().zip(rows) {
             if let (StorageClass::Direct, GroupKind::Shared { share, .. }) = (row.class, &row.kind) {
                 let members = self.node.direct_members(&row.vhost, share).into_iter();

@@ -17,6 +17,7 @@ mod diagnosis;
 mod document;
 mod explanation;
 mod failure;
+mod far_members;
 mod grant_documents;
 mod grantor;
 mod groups;

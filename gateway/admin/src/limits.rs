@@ -86,3 +86,6 @@ pub(crate) const LAG_ENTRIES_MIN: u64 = 200;
 
 /// A group grows that has so many messages, and takes in more than it hands out.
 pub(crate) const BACKLOG_MESSAGES_MIN: u64 = 10_000;
+
+/// How long a listing waits for other nodes to say who their members are, in milliseconds.
+pub(crate) const FAR_MEMBERS_MS: u64 = 1_000;

@@ -118,7 +118,7 @@ impl Pulse {
             uptime: u64::try_from(self.started_at.elapsed().as_millis()).unwrap_or(u64::MAX),
             mem_used: resident_bytes().unwrap_or(0),
             mem_limit: memory.limit_bytes() as u64,
-            mem_alarm: memory.is_blocked() && !memory.is_disk_full(),
+            mem_alarm: memory.is_crowded(),
             disk_free: node.cluster().disk_size_and_free_bytes().unwrap_or_default().1,
             disk_free_alarm: memory.is_disk_full(),
             fd_used: open_files().unwrap_or(0),

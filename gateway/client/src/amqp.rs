@@ -38,7 +38,7 @@ pub struct AmqpClient<S> {
     frame_bytes_max: u32,
     heartbeat: Duration,
     /// A delivery whose body is not complete.
-    partial: Option<Partial>,
+    partial: Option<Box<Partial>>,
     /// Greatest delivery tag that was seen.
     last_tag: u64,
     /// Messages that were relayed on the channel.
@@ -220,7 +220,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AmqpClient<S> {
                 basic::Deliver::ID => {
                     let deliver: basic::Deliver = read(arguments)?;
                     self.last_tag = deliver.delivery_tag;
-                    self.partial = Some(Partial::new(&deliver));
+                    self.partial = Some(Box::new(Partial::new(&deliver)));
                 }
                 _ => {}
             }

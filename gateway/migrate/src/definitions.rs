@@ -43,7 +43,7 @@ pub(crate) async fn copy(migration: &Migration, vhost: Option<&str>) -> Result<(
             match known.get(&name(one)) {
                 None => missing.push(one),
                 Some(other) if differs(one, other) => {
-                    migration.report().note(format!("{kind}: {} stays as the target has it", name(one)))
+                    migration.report().note(format!("{kind}: {} stays as the target has it", name(one)));
                 }
                 Some(_) => {}
             }

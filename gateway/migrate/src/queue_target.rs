@@ -45,7 +45,7 @@ impl<'a> QueueTarget<'a> {
             while client.next().await.is_ok() {}
         }
         self.client = None;
-        std::future::pending().await
+        std::future::pending::<()>().await;
     }
 
     /// Leaves nothing behind, and says how many messages wait in the queue.

@@ -27,7 +27,7 @@ pub async fn run(migration: &Migration, vhost: Option<&str>, wanted: impl Fn(&st
         let (title, messages) = (queue.title(), queue.messages);
         match (queue.why_it_stays(), there.get(&(&queue.vhost, &queue.name))) {
             (Some(why), _) if messages > 0 => {
-                migration.report().leave_out(format!("{messages} messages of queue {title}: {why}"))
+                migration.report().leave_out(format!("{messages} messages of queue {title}: {why}"));
             }
             (Some(_), _) if queue.exclusive => {}
             (Some(why), _) => migration.report().note(format!("queue {title} stays: {why}")),

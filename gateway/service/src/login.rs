@@ -197,7 +197,12 @@ impl Login {
     /// The client is in.
     fn introduce(&mut self) {
         let Identity { user, vhost, .. } = self.identity.clone();
-        self.mailbox.introduce(Introduction { user, vhost, about: copied(&std::mem::take(&mut self.about)) });
+        self.mailbox.introduce(Introduction {
+            user,
+            vhost,
+            name: self.client_name.clone(),
+            about: copied(&std::mem::take(&mut self.about)),
+        });
     }
 
     fn device(&self) -> Option<Device> {

@@ -57,7 +57,9 @@ pub struct Introduction {
     pub user: Bytes,
     /// Where it works.
     pub vhost: Bytes,
-    /// What it says of itself.
+    /// MQTT's client id, or the name in NATS's CONNECT.
+    pub name: Bytes,
+    /// What else it says of itself.
     pub about: Headers,
 }
 

@@ -149,15 +149,18 @@ pub(crate) fn fault_of(name: &str, value: &HeaderValue, all: &Headers) -> Option
 
 /// Refuses arguments that are too large or too deep to be kept, whatever they mean.
 pub(crate) fn check_size(arguments: &Headers) -> Result<(), Refusal> {
-    if codec::headers_depth(arguments) > ARGUMENTS_DEPTH_MAX {
-        return Err(refusals::limit("arguments depth"));
-    }
+    check_depth(arguments)?;
     let mut bytes = BytesMut::new();
     codec::put_headers(&mut bytes, arguments);
     if bytes.len() > ARGUMENTS_BYTES_MAX {
         return Err(refusals::limit("arguments size"));
     }
     Ok(())
+}
+
+/// Refuses what is nested more deeply than a command can be read.
+pub(crate) fn check_depth(arguments: &Headers) -> Result<(), Refusal> {
+    if codec::headers_depth(arguments) > ARGUMENTS_DEPTH_MAX { Err(refusals::limit("arguments depth")) } else { Ok(()) }
 }
 
 /// The type that the arguments ask for; `None`: they do not say.

@@ -366,6 +366,9 @@ impl Catalog {
     /// The reply to a declare that need not go to the log: the same is there already, or its arguments are wrong.
     #[must_use]
     pub fn foresee(&self, command: &Command) -> Option<Reply> {
+        if let Some(Err(refusal)) = command.arguments().map(|arguments| crate::arguments::check_depth(&arguments)) {
+            return Some(Reply::Refused(refusal));
+        }
         if let Command::DeclareGroup { vhost, name, durable, exclusive, auto_delete, arguments, suffix, node } =
             command.clone()
         {

@@ -251,6 +251,23 @@ pub enum Command {
 }
 
 impl Command {
+    /// The values in it that a client may have nested.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "no other command has any")]
+    pub(crate) fn arguments(&self) -> Option<Headers> {
+        match self {
+            Self::DeclareGroup { arguments, .. }
+            | Self::DeclareExchange { arguments, .. }
+            | Self::Bind { arguments, .. }
+            | Self::Unbind { arguments, .. } => Some(arguments.clone()),
+            Self::SetParameter(parameter) => match &**parameter {
+                Parameter::Policy { policy, .. } => Some(policy.as_ref()?.definition.clone()),
+                Parameter::Global { name, value } => Some([(name.clone(), value.clone()?)].into()),
+                Parameter::Profile { .. } => None,
+            },
+            _ => None,
+        }
+    }
+
     /// It may be proposed as soon as the cluster has this level: before that, some node does not read it.
     #[must_use]
     #[expect(clippy::wildcard_enum_match_arm, reason = "all other commands were there from the start")]

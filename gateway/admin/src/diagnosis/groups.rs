@@ -45,6 +45,16 @@ fn worst(group: &GroupDocument, origins: &Origins) -> Option<Finding> {
             }
         });
     }
+    let reasons: Option<Vec<&str>> = members.iter().map(|member| member.skipped.as_deref()).collect();
+    if let Some([why, ..]) = reasons.as_deref().filter(|_| group.unacked == 0 && *delivered_per_s == 0.0) {
+        let what = format!("{ready} messages wait, and every member is skipped: {why}");
+        return Some(Finding::new(
+            Warning,
+            "readers",
+            what,
+            "`braidmq group explain` has the members, with their filters.",
+        ));
+    }
     (*ready >= BACKLOG_MESSAGES_MIN && published_per_s > delivered_per_s).then(|| {
         let what = format!("{ready} messages wait; {published_per_s:.0} a second come, and {delivered_per_s:.0} go");
         Finding::new(

@@ -78,10 +78,18 @@ fn connection(node: u64, mailbox: &Mailbox, report: &ConnectionReport) -> Value 
     let (info, client, agreed) = (mailbox.info(), mailbox.client().cloned().unwrap_or_default(), &report.endpoint);
     let unknown = SocketAddr::from(([0; 4], 0));
     let (peer, local) = (info.peer.parse().unwrap_or(unknown), report.local.unwrap_or(unknown));
-    let properties = to_json(&client.about);
+    let mut properties = to_json(&client.about);
+    let field = match info.protocol {
+        Protocol::Amqp => "connection_name",
+        Protocol::Mqtt => "client_id",
+        Protocol::Nats => "name",
+    };
+    if info.protocol != Protocol::Amqp && !client.name.is_empty() {
+        properties.insert(field.to_owned(), show(&client.name).into());
+    }
     json!({
         "name": format!("{peer} -> {local}"), "node": node_name(node), "user": show(&client.user),
-        "vhost": show(&client.vhost), "user_provided_name": properties.get("connection_name"),
+        "vhost": show(&client.vhost), "user_provided_name": properties.get(field),
         "client_properties": properties, "peer_host": peer.ip(), "peer_port": peer.port(), "host": local.ip(),
         "port": local.port(), "type": "network", "state": if report.is_held_back { "blocked" } else { "running" },
         "connected_at": report.connected_at.0, "ssl": report.is_secured, "auth_mechanism": agreed.mechanism,

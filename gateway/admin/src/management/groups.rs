@@ -65,6 +65,8 @@ pub(super) async fn page(
 ) -> Answer {
     let mut all = management.inspection.list_groups(Some(wanted.vhost).filter(|vhost| !vhost.is_empty())).await;
     all.retain(|group| caller.sees(&management, group.vhost.as_bytes()));
+    let (ready, unacked) =
+        all.iter().fold((0, 0), |(ready, unacked), group| (ready + group.ready, unacked + group.unacked));
     let (total, part, origins) = (all.len(), wanted.name.to_lowercase(), Origins::new(&management.node.catalog()));
     all.retain(|group| part.is_empty() || group.name.to_lowercase().contains(&part));
     all.sort_by(|one, other| wanted.sort.rank(one).cmp(&wanted.sort.rank(other)));
@@ -78,10 +80,11 @@ pub(super) async fn page(
     let page = wanted.page.clamp(1, pages);
     let mut items: Vec<_> = all.into_iter().skip((page - 1) * size).take(size).collect();
     items.iter_mut().for_each(|group| group.dead_letters_of = Some(origins.of(group).to_vec()));
-    Ok(Json(
-        json!({ "items": items, "page": page, "page_count": pages, "filtered_count": found, "total_count": total }),
-    )
-    .into_response())
+    let document = json!({
+        "items": items, "page": page, "page_count": pages, "filtered_count": found, "total_count": total,
+        "totals": { "ready": ready, "unacked": unacked },
+    });
+    Ok(Json(document).into_response())
 }
 
 pub(super) async fn one(

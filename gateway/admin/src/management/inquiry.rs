@@ -14,13 +14,15 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
 use super::{client_document::ClientDocument, view::Management};
-use crate::{Inspection, diagnosis::Checkup, limits::REPORT_MS};
+use crate::{Inspection, diagnosis::Checkup, far_members, limits::REPORT_MS};
 
 /// What a node is asked. It answers with a list.
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum Inquiry {
     /// Its vitals.
     Vitals,
+    /// Who its members of these replicated groups are; `far_members.rs` asks it.
+    Members(far_members::Wanted),
     /// All that a diagnosis needs of it.
     Checkup,
     /// The newest lines of its chronicle that have these words.
@@ -65,6 +67,7 @@ impl Management {
 async fn answer(node: &Node, inspection: &Inspection, inquiry: &Inquiry) -> Value {
     match inquiry {
         Inquiry::Vitals => json!([inspection.pulse().vitals(node)]),
+        Inquiry::Members(wanted) => json!(far_members::tell(node, wanted).await),
         Inquiry::Checkup => json!([Checkup::of(node, inspection).await]),
         Inquiry::Chronicle { search, count_max } => {
             json!([(node.broker().node(), node.chronicle().find(search.clone(), *count_max).await)])

@@ -45,7 +45,11 @@ impl Wish {
                     Some(pattern) => {
                         pattern.is_in(name).ok_or_else(|| Trouble::bad_request("name: the pattern takes too long"))?
                     }
-                    None => name.to_lowercase().contains(&part),
+                    // Nobody knows a connection by its name, which is its addresses.
+                    None => ["name", "user", "user_provided_name"]
+                        .iter()
+                        .filter_map(|field| at(&one, field).as_str())
+                        .any(|text| text.to_lowercase().contains(&part)),
                 };
                 all.extend(is_meant.then_some(one));
             }

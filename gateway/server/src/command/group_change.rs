@@ -81,9 +81,9 @@ pub(super) async fn move_messages(
         }
         Ok(())
     };
-    let ended = moving.await;
+    let (ended, moved) = (moving.await, bar.position());
     bar.finish_and_clear();
-    say(group, "moved", Some(bar.position()), output).and(ended)
+    say(group, "moved", Some(moved), output).and(ended)
 }
 
 async fn find(group: &GroupShow) -> Result<GroupDocument, CommandError> {

@@ -45,7 +45,7 @@ pub(crate) async fn run(command: &PermissionCommand, output: &mut impl Write) ->
             writeln!(output, "{} may do nothing in {}", printable::line(&of.user), printable::line(&of.vhost))?;
         }
         PermissionCommand::List(view) => {
-            print(view, "/v1/rights", output, |all: &AllRightsDocument| all.rights.iter().map(show).collect()).await?
+            print(view, "/v1/rights", output, |all: &AllRightsDocument| all.rights.iter().map(show).collect()).await?;
         }
     }
     Ok(())
@@ -67,7 +67,7 @@ pub(crate) async fn run_on_vhosts(command: &VhostCommand, output: &mut impl Writ
             writeln!(output, "removed {}", printable::line(name))?;
         }
         VhostCommand::List(view) => {
-            print(view, "/v1/vhosts", output, |all: &VhostsDocument| printable::lines(&all.vhosts)).await?
+            print(view, "/v1/vhosts", output, |all: &VhostsDocument| printable::lines(&all.vhosts)).await?;
         }
     }
     Ok(())

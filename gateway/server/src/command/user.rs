@@ -33,7 +33,7 @@ pub(crate) async fn run(command: &UserCommand, output: &mut impl Write) -> Resul
             writeln!(output, "tagged {}", printable::line(name))?;
         }
         UserCommand::List(view) => {
-            print(view, "/v1/users", output, |all: &UsersDocument| printable::lines(&all.users)).await?
+            print(view, "/v1/users", output, |all: &UsersDocument| printable::lines(&all.users)).await?;
         }
         UserCommand::Remove(UserName { name, server }) => {
             tell(server, "DELETE", &path(name), "").await?;

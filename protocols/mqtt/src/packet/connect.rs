@@ -276,7 +276,7 @@ mod tests {
     #[test]
     fn a_new_session_is_asked_for_and_understood() {
         let mut out = BytesMut::new();
-        put(&mut out, 60, 7, Some(b"u"), Some(b"s"));
+        put(&mut out, (b"", 0), 60, 7, Some(b"u"), Some(b"s"));
         let connect = Connect::decode(out[0], &out[2..]).expect("valid");
         assert!(connect.clean_start && connect.client_id.is_empty() && connect.session_expiry_s == 0);
         assert_eq!((connect.version, connect.keep_alive_s, connect.receive_maximum), (Version::V5, 60, Some(7)));

@@ -8,6 +8,8 @@ pub(super) const RULE: Rule = Rule { name: "layers", check, broken };
 const ALLOWED: &[(&str, &[&str])] = &[
     ("braid-types", &[]),
     ("braid-proto", &[]),
+    // It knows nothing of this broker, and `braidmq bench` runs its scenes.
+    ("braid-bench", &[]),
     ("braid-routing", &["braid-types"]),
     ("braid-machine", &["braid-types"]),
     ("braid-amqp", &["braid-types"]),
@@ -80,7 +82,6 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "braid-types",
         ],
     ),
-    ("braid-bench", &[]),
     ("braid-fuzz", &["braid-amqp", "braid-types"]),
 ];
 

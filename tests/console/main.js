@@ -16,7 +16,7 @@ import { PATIENCE_MS, within } from "./waiting.js";
 const SCENARIO_MS_MAX = 10 * PATIENCE_MS;
 
 /** Sharp in a README, and still small. */
-const SCREENSHOT_SCALE = 1.5;
+const SCREENSHOT_SCALE = 1.25;
 
 const [flag, text] = [{ type: "boolean" }, { type: "string" }];
 const options = { "from-tree": flag, only: text, many: flag, screenshots: flag, gallery: text };

@@ -11,8 +11,8 @@ import { DESKTOP, PHONE } from "./tab.js";
 const IMAGES = fileURLToPath(new URL("../../docs/images/", import.meta.url));
 const PICTURE_BYTES_MAX = 200_000;
 
-/** Nearly fills the shortest span of a plot. */
-const GATHERING_MS = 58_000;
+/** Nearly fills a plot of two minutes. */
+const GATHERING_MS = 118_000;
 const PUBLISH_EVERY_MS = 100;
 
 /** Publishes in slow waves until the process ends. */
@@ -22,7 +22,7 @@ async function startTraffic() {
   await amqpMember("mailer", "receipts", 48, 150);
   setInterval(() => {
     const nowMs = performance.now();
-    const count = 22 + 8 * Math.sin(nowMs / 7_000) + 3 * Math.sin(nowMs / 2_300);
+    const count = 22 + 8 * Math.sin(nowMs / 14_000) + 3 * Math.sin(nowMs / 5_000);
     for (let sent = 0; sent < count; sent++) channel.publish("amq.topic", "orders.new", Buffer.from("{}"));
     channel.publish("amq.topic", "sensors.door", Buffer.from("4"));
   }, PUBLISH_EVERY_MS);
@@ -39,7 +39,7 @@ export async function takeScreenshots(tab) {
   await tab.signIn();
   await tab.page.mouse.move(0, 0);
   await pause(GATHERING_MS);
-  await take("overview", "light", DESKTOP);
+  await take("overview", "light", { ...DESKTOP, height: 790 });
   await tab.visit(PAGES.group);
   await pause(GATHERING_MS);
   await take("light", "light", { ...DESKTOP, height: 724 });

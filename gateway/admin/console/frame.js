@@ -27,6 +27,8 @@ export function frame(visit) {
         div("actions", poll.answer && page.actions?.(poll.answer)),
       ),
       isStale && trouble(poll),
+      // They are needed most when the figures do not come.
+      page.findings?.(),
       poll.answer ? page.view(poll.answer, parameters) : !poll.failure && p("empty muted", "Asking the broker…"),
     ),
   );

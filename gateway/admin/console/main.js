@@ -1,8 +1,8 @@
 // Starts the console: signs in, follows the address, and keeps the page that it names up to date.
 //
 // A page has a `title`, `load(parameters, lastAnswer)`, which asks the broker, and `view(answer, parameters)`.
-// It may have a `summary`, `actions(answer)`, `isFor()`, which says whether the user may see it, and, if it is about
-// one thing of many, `subject(parameters)` and the page of all as its `parent`.
+// It may have a `summary`, `findings()`, `actions(answer)`, `isFor()`, which says whether the user may see it, and,
+// if it is about one thing of many, `subject(parameters)` and the page of all as its `parent`.
 
 import { monitors, resume, user } from "./broker.js";
 import { draw } from "./drawing.js";

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 
-import { channel, fill, holds, look, natsMember, put, queue, reject } from "../broker.js";
+import { channel, fill, holds, look, mqttMember, natsMember, put, queue, reject } from "../broker.js";
+import { until } from "../waiting.js";
 
 async function members(tab) {
   await tab.signIn();
@@ -21,7 +22,16 @@ async function members(tab) {
 }
 
 async function findings(tab) {
+  const says = (hasText) => tab.page.locator(".callout", { hasText }).count();
+  await mqttMember("mistyped", "$share/meters/metres/+");
+  await fill("forgotten", 7);
   await tab.signIn();
+  await until("a finding about the filter", () => {
+    channel.publish("amq.topic", "meters.gas", Buffer.from("1"));
+    return says(/metres.*mistyped/);
+  });
+  await until("a finding about the queue", () => says("forgotten: nobody reads it"));
+  await channel.deleteQueue("forgotten");
   await tab.page.getByRole("link", { name: "Open group invoices" }).first().click();
   await tab.row("billing", "Skipped: ").waitFor();
   await tab.sees("35 messages wait, and every member is skipped");
@@ -121,7 +131,7 @@ async function listing(tab) {
 
 export const groups = {
   "a group shows its members of three protocols, and groups that look alike": members,
-  "a finding leads to the member that never acknowledges": findings,
+  "findings name a mistyped filter and an unread queue, and lead to the member that never acknowledges": findings,
   "a group is declared, fed, peeked into, purged and deleted, and the events say by whom": life,
   "more messages are moved than one call takes, and none to a queue that is not there": move,
   "dead letters say why they died, and each goes back to its own queue": deadLetters,

@@ -83,17 +83,17 @@ async function accessible(tab) {
 
 async function badTimes(tab) {
   const { page } = tab;
-  const setHidden = (value) => page.evaluate((isHidden) => {
-    Object.defineProperty(document, "hidden", { value: isHidden, configurable: true });
+  const reveal = () => page.evaluate(() => {
+    delete document.hidden;
     document.dispatchEvent(new Event("visibilitychange"));
-  }, value);
+  });
   const questions = () => page.evaluate(() => window.held.length);
   await page.clock.install();
   await tab.signIn();
   await tab.visit("connections");
-  await setHidden(true);
-  // From here on, the page's questions are held until the scenario lets them go.
+  // From here on, the tab is hidden, and its questions are held until the scenario lets them go.
   await page.evaluate(() => {
+    Object.defineProperty(document, "hidden", { value: true, configurable: true });
     Object.assign(window, { held: [], realFetch: fetch });
     window.fetch = (address, options) => (address.startsWith("api/")
       ? new Promise((_, fail) => window.held.push(fail))
@@ -101,9 +101,9 @@ async function badTimes(tab) {
   });
   await page.clock.runFor(LONG_WHILE_MS);
   assert.equal(await questions(), 0, "a hidden tab asks nothing");
-  await setHidden(false);
+  await reveal();
   await until("a question", questions);
-  await setHidden(false);
+  await reveal();
   await page.clock.runFor(LONG_WHILE_MS);
   await tab.sees("The broker is slow to answer.");
   assert.equal(await questions(), 1, "no question is asked while one is open");

@@ -9,7 +9,7 @@ import { counted, duration, number, size } from "../wording.js";
 
 const { div, progress, span } = tags;
 
-const TONES = { running: "good", new: "note", lost: "failure" };
+const TONES = { running: "good", new: "note", silent: "failure", lost: "failure" };
 
 export const cluster = {
   title: "Cluster",
@@ -21,7 +21,13 @@ export const cluster = {
 
 async function load() {
   const [seen, resources] = await Promise.all([read("v1/cluster"), read("api/nodes")]);
-  return { ...seen, resources };
+  return { ...seen, nodes: seen.nodes.map((node) => withResources(node, resources)) };
+}
+
+/** A node that does not answer is listed with zeros, and counts as running until the others give it up. */
+function withResources(node, all) {
+  const resources = all.find(({ name, uptime }) => name === `braidmq@node${node.node}` && uptime > 0);
+  return { ...node, resources, state: node.state === "running" && !resources ? "silent" : node.state };
 }
 
 function view(seen) {
@@ -29,7 +35,7 @@ function view(seen) {
   return [
     div("findings",
       !seen.is_serving && callout("failure", "This node serves no clients", "It is drained, or reaches no majority."),
-      findingsAbout((finding) => !finding.group),
+      findingsAbout((finding) => finding.node !== null),
     ),
     figures(
       ["Running", `${running} of ${seen.nodes.length}`, "nodes"],
@@ -41,7 +47,7 @@ function view(seen) {
 }
 
 function nodeCard(node, seen) {
-  const resources = seen.resources.find(({ name }) => name === `braidmq@node${node.node}`);
+  const { resources } = node;
   const role = node.votes ? "votes" : "follows";
   return card(`Node ${node.node}`,
     div("badges", resources?.being_drained && badge("drained", "warning"), badge(node.state, TONES[node.state])),
@@ -51,8 +57,7 @@ function nodeCard(node, seen) {
       ["Partitions", `leads ${number(node.leads)}, votes in ${number(node.decides_in)}`],
       ["Only here", counted(node.groups, "group")],
       ["Lag", lag(node, seen)],
-      // A node that does not answer is listed with zeros.
-      ...(resources?.uptime ? resourceFacts(resources) : [["Resources", state("failure", "it does not answer")]]),
+      ...(resources ? resourceFacts(resources) : [["Resources", state("failure", "it does not answer")]]),
     ]),
   );
 }

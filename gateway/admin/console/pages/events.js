@@ -14,14 +14,14 @@ const LOSSES = /deleted|purged|removed|closed|lost/;
 
 const COLUMNS = [
   { title: "When", cell: (event) => span("muted moment", moment(event.at_ms)) },
-  { title: "What", cell: ({ action }) => badge(action, LOSSES.test(action) ? "warning" : "") },
+  { title: "What", kind: "wide", cell: ({ action }) => badge(action, LOSSES.test(action) ? "warning" : "") },
   {
     title: "Subject",
     kind: "wide",
     cell: ({ subject, vhost }) => [subject, Boolean(vhost) && vhost !== "/" && span("muted", ` in ${vhost}`)],
   },
   { title: "User", cell: (event) => event.user || "–" },
-  { title: "From", cell: (event) => span("muted", event.peer || "–") },
+  { title: "From", kind: "wide", cell: (event) => span("muted", event.peer || "–") },
   { title: "Node", kind: "number", cell: (event) => event.node },
 ];
 

@@ -16,6 +16,7 @@ const { a, div, span } = tags;
 
 export const overview = {
   title: "Overview",
+  findings: () => monitors() && allFindings(),
   load,
   view,
   actions: ({ totals }) => span("muted", `${totals.cluster_name} · version ${totals.product_version}`),
@@ -32,8 +33,8 @@ async function load() {
     delivered: rate("deliver_get"),
     acknowledged: rate("ack"),
     unroutable: rate("drop_unroutable") + rate("return_unroutable"),
-    ready: totals.queue_totals.messages_ready,
-    unacked: totals.queue_totals.messages_unacknowledged,
+    ready: busiest.totals.ready,
+    unacked: busiest.totals.unacked,
   });
   return { totals, busiest, samples };
 }
@@ -41,11 +42,10 @@ async function load() {
 function view({ totals, busiest, samples }) {
   const now = samples.at(-1);
   return [
-    monitors() && allFindings(),
     figures(
       ["Ready", number(now.ready), "wait in queues"],
       ["Unacknowledged", number(now.unacked), "held by their members"],
-      monitors() && ["Unroutable/s", number(now.unroutable), "messages that reach nobody"],
+      monitors() && ["Unroutable/s", number(now.unroutable), "reach nobody"],
       ["Groups", number(busiest.total_count), `${counted(totals.object_totals.queues, "queue")} among them`],
       ["Connections", number(totals.object_totals.connections), monitors() ? "on all nodes" : "of your own"],
     ),

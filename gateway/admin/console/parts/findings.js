@@ -43,11 +43,12 @@ export function allFindings() {
   );
 }
 
-function describe({ severity, what, remedy }, control) {
+function describe({ severity, check, what, remedy, node, group }, control) {
   const title = [span("unseen", `${capitalised(severity)}: `), capitalised(what)];
   // Commands stand between backticks.
   const advice = remedy.split("`").map((part, position) => (position % 2 ? code({}, part) : part));
-  return callout(severity, title, advice, control, { lasts: true });
+  const key = JSON.stringify([check, node, group]);
+  return div({ key }, callout(severity, title, advice, control, { lasts: true }));
 }
 
 function link({ group, node }) {

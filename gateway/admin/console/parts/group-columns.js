@@ -27,7 +27,7 @@ export const COLUMNS = {
       group.is_away && badge("down", "failure"),
     ),
   },
-  storage: { title: "Storage", cell: (group) => span("muted", group.class) },
+  storage: { title: "Storage", kind: "minor", cell: (group) => span("muted", group.class) },
   members: { title: "Members", sort: "members", kind: "wide", cell: members },
   ready: figure("Ready", "ready"),
   unacked: figure("Unacknowledged", "unacked"),

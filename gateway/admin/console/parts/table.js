@@ -1,7 +1,7 @@
 // Tables, with their search, order and pages, which all live in the address.
 //
-// A column has a `title` and `cell(row)`, and may have a `kind` (`number`, `wide` or `controls`) and the `sort` that
-// the broker knows it by. On a phone each row is a block, whose cells carry their titles.
+// A column has a `title` and `cell(row)`, and may have a `kind` (`number`, `wide`, `minor` or `controls`) and the
+// `sort` that the broker knows it by. On a phone each row is a block, whose cells carry their titles.
 
 import { tags } from "../drawing.js";
 import { PAGE_ROWS, TYPING_MS } from "../limits.js";

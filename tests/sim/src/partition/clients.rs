@@ -155,7 +155,8 @@ impl Client {
 
     /// Takes messages and settles them, until the member is gone or has had enough.
     async fn work(&mut self, partition: &PartitionHandle, member: &mut Member) {
-        loop {
+        // A replica that has missed too much closes its connections: what they hold goes back only then.
+        while member.mailbox.take_close().is_none() {
             for item in member.mailbox.take() {
                 match item {
                     Item::Attached { result: Ok(id), .. } => member.id = Some(id),

@@ -106,6 +106,9 @@ fn of_group(group: &GroupDocument, bindings: &[String]) -> Vec<String> {
             "no message waits, and no exchange is bound to it: only publishes to its name reach it".to_owned()
         }
         (0, 0) => "no message waits: none came that its bindings match, or all are acknowledged".to_owned(),
+        (0, unacked) if group.acknowledged_per_s > 0.0 => {
+            format!("messages flow: none waits, and members work on {unacked}")
+        }
         (0, unacked) => format!("no message waits: members hold {unacked} and have not acknowledged them"),
         (ready, _) if group.members.is_empty() => format!("{} for somebody", messages(ready)),
         (ready, _) if skipped == group.members.len() => {

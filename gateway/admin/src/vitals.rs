@@ -162,7 +162,7 @@ pub(crate) fn cluster_name(catalog: &Catalog) -> String {
     }
 }
 
-fn messages(counters: &Counters) -> [(&'static str, u64); 14] {
+fn messages(counters: &Counters) -> [(&'static str, u64); 15] {
     let (unroutable, returned) = (counters.messages_unroutable_total.get(), counters.of(Act::Returned));
     let gets = counters.of(Act::GotManualAck) + counters.of(Act::GotAutoAck);
 
@@ -179,6 +179,8 @@ fn messages(counters: &Counters) -> [(&'static str, u64); 14] {
         ("get_empty", counters.of(Act::GotEmpty)),
         ("redeliver", counters.of(Act::Redelivered)),
         ("ack", counters.of(Act::Acknowledged)),
+        // Of all three protocols; RabbitMQ has no name for it.
+        ("taken", counters.messages_taken_total.get()),
         ("return_unroutable", returned),
         ("drop_unroutable", unroutable.saturating_sub(returned)),
     ]

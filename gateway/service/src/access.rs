@@ -212,7 +212,8 @@ impl Access {
         stranger: Stranger,
     ) -> Result<Vec<String>, Refusal> {
         let credentials = Credentials::Password { user: name.into(), password: password.into() };
-        let recognized = self.recognize(credentials, &stranger, Protocol::Amqp).await?;
+        // Also at a node that serves no clients: that is when operators have to look at it.
+        let recognized = self.recognition.recognize(credentials, &stranger, Protocol::Amqp).await?;
         let Recognized::Known(Known { identity, .. }) = recognized else { return Ok(Vec::new()) };
         Ok(self.groups.catalog().user(&identity.user).map(|user| user.tags.clone()).unwrap_or_default())
     }

@@ -42,6 +42,14 @@ impl Users {
         self.set_rights(name, show(DEFAULT_VHOST).into_owned(), Some(rights)).await
     }
 
+    /// Adds a user who has tags, and no rights yet.
+    ///
+    /// # Errors
+    /// A limit is reached.
+    pub async fn add_tagged(&self, name: String, secret: Secret, tags: Vec<String>) -> Result<(), Refusal> {
+        self.put(name, secret, tags).await
+    }
+
     /// Says what a user may do in a vhost; `None`: nothing. Who is connected and has more is disconnected.
     ///
     /// # Errors

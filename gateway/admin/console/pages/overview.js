@@ -31,7 +31,7 @@ async function load() {
   const samples = record("overview", {
     published: rate("publish"),
     delivered: rate("deliver_get"),
-    acknowledged: rate("ack"),
+    acknowledged: rate("taken"),
     unroutable: rate("drop_unroutable") + rate("return_unroutable"),
     ready: busiest.totals.ready,
     unacked: busiest.totals.unacked,

@@ -103,7 +103,7 @@ pub(super) async fn delete(
     Query(wish): Query<Wish>,
 ) -> Answer {
     management.check_exchange(&vhost, &name)?;
-    let if_unused = wish.says("if-unused");
+    let if_unused = wish.says("if-unused")?;
     let delete = move |ticket| Request::DeleteExchange { ticket, name: name.into(), if_unused };
     Agent::send_for(&management.node, &caller, vhost, delete).await?;
     Ok(StatusCode::NO_CONTENT.into_response())

@@ -84,8 +84,9 @@ impl Wish {
     }
 
     /// Whether something is said to be so.
-    pub(super) fn says(&self, name: &str) -> bool {
-        self.others.get(name).is_some_and(|value| value == "true")
+    pub(super) fn says(&self, name: &str) -> Result<bool, Trouble> {
+        let said = self.others.get(name).map_or(Ok(false), |value| value.to_lowercase().parse());
+        said.map_err(|_| Trouble::bad_request(format!("{name} is true or false")))
     }
 
     fn cut(&self, one: Value) -> Value {

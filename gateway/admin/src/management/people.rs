@@ -6,7 +6,6 @@ use axum::{
     response::IntoResponse,
 };
 use base64::{Engine, engine::general_purpose::STANDARD};
-use braid_catalog::Rights;
 use braid_service::Secret;
 use braid_types::RefusalKind;
 use serde::Deserialize;
@@ -100,12 +99,11 @@ pub(super) async fn put_user(
     // Without a password it comes in by other ways.
     let secret = Secret::password(wanted.password.as_deref().unwrap_or_default());
     if is_new {
-        users.add(name.clone(), secret, Rights::default()).await?;
-        users.set_rights(name.clone(), String::from("/"), None).await?;
+        users.add_tagged(name, secret, tags).await?;
     } else {
         users.set_secret(name.clone(), secret).await?;
+        users.set_tags(name, tags).await?;
     }
-    users.set_tags(name, tags).await?;
     Ok(done(is_new))
 }
 

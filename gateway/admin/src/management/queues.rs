@@ -108,7 +108,7 @@ pub(super) async fn delete(
     Query(wish): Query<Wish>,
 ) -> Answer {
     management.check_queue(&vhost, &name)?;
-    let (if_unused, if_empty) = (wish.says("if-unused"), wish.says("if-empty"));
+    let (if_unused, if_empty) = (wish.says("if-unused")?, wish.says("if-empty")?);
     let delete = move |ticket| Request::DeleteGroup { ticket, name: name.into(), if_unused, if_empty };
     Agent::send_for(&management.node, &caller, vhost, delete).await?;
     Ok(StatusCode::NO_CONTENT.into_response())

@@ -1,5 +1,5 @@
-//! Makes at the target the users, vhosts, policies, exchanges, queues and bindings that it lacks. What it has under the same name
-//! stays as it is: a second run undoes no change, and no password changes under a client that uses it.
+//! Makes at the target the users, vhosts, policies, exchanges, queues and bindings that it lacks. What it has under the
+//! same name stays as it is: a second run undoes no change, and no password changes under a client that uses it.
 
 use std::collections::BTreeMap;
 
@@ -76,13 +76,14 @@ async fn import(migration: &Migration, kind: &'static str, some: &[&Value]) -> R
     Ok(None)
 }
 
-/// Takes out what is of other vhosts, and what belongs to one client.
+/// Takes out what is of other vhosts, and what belongs to one client or to the broker.
 fn narrow(all: &mut Value, vhost: Option<&str>) {
     let is_own = |name: &Value| name.as_str().is_some_and(is_of_one_client);
     let passing: Vec<Value> =
         list(all, "queues").iter().filter(|queue| queue["auto_delete"] == true).cloned().collect();
     retain(all, "queues", |queue| queue["auto_delete"] != true && !is_own(&queue["name"]));
-    retain(all, "exchanges", |exchange| !is_own(&exchange["name"]));
+    let is_built_in = |name: &Value| name.as_str().is_some_and(|name| name.starts_with("amq."));
+    retain(all, "exchanges", |exchange| !is_own(&exchange["name"]) && !is_built_in(&exchange["name"]));
     retain(all, "bindings", |one| {
         let leads_to = |queue: &Value| {
             queue["name"] == one["destination"] && queue["vhost"] == one["vhost"] && one["destination_type"] == "queue"
@@ -145,7 +146,8 @@ fn adapt(migration: &Migration, wanted: &mut Value, present: &Value) {
     }
 }
 
-/// Whether two of the same name mean something else. The brokers name the type of a queue or leave it out, as they like.
+/// Whether two of the same name mean something else. The brokers name the type of a queue or leave it out, as they
+/// like.
 fn differs(one: &Value, other: &Value) -> bool {
     let arguments = |of: &Value| {
         let mut arguments = of["arguments"].as_object().cloned().unwrap_or_default();

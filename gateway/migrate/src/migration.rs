@@ -119,7 +119,8 @@ pub(crate) fn was_carried(received: &Received) -> bool {
     received.headers.iter().any(|(name, _)| name == CARRIED)
 }
 
-/// Another try would end the same: no right, a wrong password, a message that cannot be taken, another bridge with this session.
+/// Another try would end the same: no right, a wrong password, a message that cannot be taken, another bridge with this
+/// session.
 fn is_final(error: &ClientError) -> bool {
     match error {
         ClientError::Input(_) | ClientError::Protocol(_) => true,

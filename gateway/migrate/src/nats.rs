@@ -1,15 +1,19 @@
-//! From a server of NATS to another: the bridge subscribes at the source, as one more member of a queue group if one is named,
-//! publishes what it gets at the target, and carries replies back.
+//! From a server of NATS to another: the bridge subscribes at the source, as one more member of a queue group if one is
+//! named, publishes what it gets at the target, and carries replies back.
 //!
-//! NATS keeps nothing and acknowledges nothing. What the bridge holds outlives a broken connection and a stop, but not a kill.
+//! NATS keeps nothing and acknowledges nothing. What the bridge holds outlives a broken connection and a stop, but not
+//! a kill.
 
 use std::hash::{BuildHasher, RandomState};
+use std::time::Duration;
 
 use braid_amqp::method::queue::{Bind, BindOk};
 use braid_client::{ClientError, Received, Stream, Subscription, connect, nats::NatsClient};
 use braid_types::{Filter, Message, Protocol};
 use bytes::Bytes;
+use tokio::time::{Instant, timeout_at};
 
+use crate::limits::LINGER_MS;
 use crate::migration::{CARRIED, FLAG, Migration, Mode, gather, was_carried};
 use crate::side::Side;
 
@@ -21,6 +25,8 @@ struct Bridge<'a> {
     /// At the target a reply subject is this, and behind it the one of the source.
     inbox: String,
     held: Vec<Received>,
+    /// Requests that were carried, less the replies.
+    unanswered: usize,
 }
 
 /// Makes the durable group that a queue group is at a BraidMQ, so that messages wait there until its workers come.
@@ -46,7 +52,7 @@ pub async fn declare(migration: &Migration, subject: &str, queue: &str) -> Resul
 pub async fn run(migration: &Migration, subject: &str, queue: Option<&str>) -> Result<(), ClientError> {
     tokio::try_join!(open(&migration.source), open(&migration.target))?;
     let inbox = format!("_INBOX.migrate{:016x}.", RandomState::new().hash_one(subject));
-    let (mut bridge, mut tries) = (Bridge { migration, subject, queue, inbox, held: Vec::new() }, 0);
+    let (mut bridge, mut tries) = (Bridge { migration, subject, queue, inbox, held: Vec::new(), unanswered: 0 }, 0);
     while migration.mode != Mode::DryRun
         && let Err(error) = bridge.stand().await
     {
@@ -73,7 +79,15 @@ impl Bridge<'_> {
         // Also when the target is gone: other members of the queue group get the next messages then.
         self.held.extend(source.finish().await?);
         ended?;
-        self.carry(&mut target).await
+        self.carry(&mut target).await?;
+        let (mut source, until) =
+            (open(&self.migration.source).await?, Instant::now() + Duration::from_millis(LINGER_MS));
+        while self.unanswered > 0
+            && let Ok(reply) = timeout_at(until, target.next()).await
+        {
+            self.carry_back(&[reply?], &mut source).await?;
+        }
+        Ok(())
     }
 
     async fn pass(
@@ -92,9 +106,7 @@ impl Bridge<'_> {
                 reply = target.next() => {
                     let mut replies = vec![reply?];
                     gather(target, &mut replies)?;
-                    let replies: Vec<Message> = replies.iter().filter_map(|reply| self.for_source(reply)).collect();
-                    let refused = source.relay(&replies).await?;
-                    self.migration.count_relayed("replies", (replies.len(), 0), refused);
+                    self.carry_back(&replies, source).await?;
                 }
             }
         }
@@ -110,7 +122,14 @@ impl Bridge<'_> {
         let flagged =
             self.held.iter_mut().map(|one| std::mem::replace(&mut one.redelivered, true)).filter(|was| *was).count();
         self.migration.count_relayed(self.subject, (messages.len(), flagged), target.relay(&messages).await?);
-        self.held.clear();
+        self.unanswered += self.held.drain(..).filter(|one| !one.verbatim.reply.is_empty()).count();
+        Ok(())
+    }
+
+    async fn carry_back(&mut self, replies: &[Received], source: &mut NatsClient<Stream>) -> Result<(), ClientError> {
+        self.unanswered = self.unanswered.saturating_sub(replies.len());
+        let replies: Vec<Message> = replies.iter().filter_map(|reply| self.for_source(reply)).collect();
+        self.migration.count_relayed("replies", (replies.len(), 0), source.relay(&replies).await?);
         Ok(())
     }
 

@@ -1,5 +1,5 @@
-//! The end of a queue's bridge at the target. It connects again by itself while the bridge holds on to its messages: each return
-//! to a quorum queue would count towards their delivery limit.
+//! The end of a queue's bridge at the target. It connects again by itself while the bridge holds on to its messages:
+//! each return to a quorum queue would count towards their delivery limit.
 
 use braid_amqp::method::{exchange, queue};
 use braid_client::{ClientError, Received, Stream, Subscription, amqp::AmqpClient};
@@ -59,6 +59,13 @@ impl<'a> QueueTarget<'a> {
             .await?;
         let (ready, _) = self.queue.count(&mut client).await?;
         client.close().await.map(|()| ready)
+    }
+
+    /// Closes after an error, if the target is still there. Otherwise the next turn takes away what is left.
+    pub(crate) async fn abandon(self) {
+        if self.client.is_some() {
+            drop(self.close().await);
+        }
     }
 
     /// Returns how many of the first messages were taken. All are flagged for the next try: the target may have them.

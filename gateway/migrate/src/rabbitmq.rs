@@ -1,4 +1,5 @@
-//! From a broker with AMQP 0-9-1 and RabbitMQ's management API to another: the definitions, then the messages of each queue.
+//! From a broker with AMQP 0-9-1 and RabbitMQ's management API to another: the definitions, then the messages of each
+//! queue.
 
 use std::collections::BTreeMap;
 
@@ -8,55 +9,44 @@ use tokio::sync::Semaphore;
 
 use crate::limits::QUEUES_AT_ONCE_MAX;
 use crate::migration::{Migration, Mode};
-use crate::{definitions, queue::Queue, queue_bridge::QueueBridge};
-
-const QUEUES: &str = "/api/queues";
+use crate::{definitions, queue::Queue, queue_bridge::QueueBridge, remainder};
 
 /// Copies the definitions of `vhost`, or of all, and moves the messages of the queues whose names are `wanted`.
 ///
 /// # Errors
 /// A management API does not answer. What goes wrong with a queue is in the report.
 pub async fn run(migration: &Migration, vhost: Option<&str>, wanted: impl Fn(&str) -> bool) -> Result<(), ClientError> {
-    let mut queues: Vec<Queue> = migration.source.get(QUEUES).await?;
+    let wanted = |queue: &Queue| vhost.is_none_or(|vhost| vhost == queue.vhost) && wanted(&queue.name);
+    let queues = Queue::list(&migration.source, &wanted).await?;
     definitions::copy(migration, vhost).await?;
-    queues.retain(|queue| vhost.is_none_or(|vhost| vhost == queue.vhost) && wanted(&queue.name));
-    let there: Vec<Queue> = migration.target.get(QUEUES).await?;
+    let there = Queue::list(&migration.target, &wanted).await?;
     let there: BTreeMap<_, _> = there.iter().map(|queue| ((&queue.vhost, &queue.name), queue)).collect();
     let mut moving = Vec::new();
-    for queue in &queues {
-        let (title, messages) = (queue.title(), queue.messages);
-        match (queue.why_it_stays(), there.get(&(&queue.vhost, &queue.name))) {
-            (Some(why), _) if messages > 0 => {
-                migration.report().leave_out(format!("{messages} messages of queue {title}: {why}"));
-            }
-            (Some(_), _) if queue.exclusive => {}
-            (Some(why), _) => migration.report().note(format!("queue {title} stays: {why}")),
-            (None, None) if migration.mode != Mode::DryRun => {
-                migration.report().leave_out(format!("the messages of queue {title}: the target does not have it"));
-            }
-            (None, target) => {
-                migration.row(&title).found = Some(messages);
-                moving.extend(target.map(|target| (queue, queue.batch_messages(target))));
-            }
+    for queue in queues.iter().filter(|queue| queue.why_it_stays().is_none()) {
+        let mut row = migration.row(&queue.title());
+        row.found = Some(queue.messages);
+        match there.get(&(&queue.vhost, &queue.name)) {
+            Some(there) => moving.push((queue, *there)),
+            None if migration.mode == Mode::DryRun => {}
+            None => row.trouble = Some("the target does not have this queue".to_owned()),
         }
     }
     if migration.mode != Mode::DryRun {
         let (turns, gives_way) =
             (Semaphore::new(QUEUES_AT_ONCE_MAX), migration.mode == Mode::Once || moving.len() > QUEUES_AT_ONCE_MAX);
-        join_all(moving.into_iter().map(|(queue, batch)| move_queue(migration, queue, batch, (&turns, gives_way))))
+        join_all(moving.into_iter().map(|(queue, there)| move_queue(migration, queue, there, (&turns, gives_way))))
             .await;
     }
-    Ok(())
+    remainder::report(migration, wanted).await
 }
 
 /// Gives a queue turns until it is empty, or the migration ends.
-async fn move_queue(migration: &Migration, queue: &Queue, batch_messages: u16, (turns, gives_way): (&Semaphore, bool)) {
+async fn move_queue(migration: &Migration, queue: &Queue, there: &Queue, (turns, gives_way): (&Semaphore, bool)) {
     let (title, mut tries) = (queue.title(), 0);
     loop {
         let (turn, moved) = (turns.acquire().await, migration.row(&title).moved);
         // A turn that begins after a stop still counts what is left.
-        let ended =
-            Box::pin(async { QueueBridge::open(migration, queue, batch_messages).await?.run(gives_way).await }).await;
+        let ended = Box::pin(async { QueueBridge::open(migration, queue, there).await?.run(gives_way).await }).await;
         drop(turn);
         let has_moved = migration.row(&title).moved > moved;
         tries = if has_moved { 0 } else { tries };

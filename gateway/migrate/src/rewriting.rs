@@ -1,4 +1,5 @@
-//! A message of a queue as it is published to the target: byte for byte, but for what the target would take for the bridge's own.
+//! A message of a queue as it is published to the target: byte for byte, but for what the target would take for the
+//! bridge's own.
 
 use braid_amqp::properties::{View, change_headers, without_user_id};
 use braid_client::Received;
@@ -8,7 +9,8 @@ use bytes::{Bytes, BytesMut};
 use crate::migration::FLAG;
 use crate::queue::Queue;
 
-/// The message keeps its routing key. One that did not come by the queue's name goes through the exchange that leads there alone.
+/// The message keeps its routing key. One that did not come by the queue's name goes through the exchange that leads
+/// there alone.
 pub(crate) fn for_target(received: &Received, queue: &Queue) -> Message {
     let mut message = received.verbatim.clone();
     let has = |wanted: &str| received.headers.iter().any(|(name, _)| name == wanted);

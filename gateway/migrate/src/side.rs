@@ -1,9 +1,11 @@
 //! One of the two brokers of a migration.
 
 use braid_client::http::{self, Request};
-use braid_client::{ClientError, Destination, Login, Stream, amqp::AmqpClient, connect};
+use braid_client::{ClientError, Destination, Login, Stream, amqp::AmqpClient, connect, mqtt::MqttClient};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
+
+use crate::limits::SESSION_EXPIRY_S;
 
 /// Where a broker is, and who to be there.
 #[derive(Clone, Debug)]
@@ -23,6 +25,13 @@ impl Side {
 
     pub(crate) async fn amqp(&self, vhost: &str) -> Result<AmqpClient<Stream>, ClientError> {
         AmqpClient::connect(connect(&self.server).await?, &self.login, vhost).await.map_err(|error| self.named(error))
+    }
+
+    /// With the largest window: Mosquitto drops what waits behind it. A session with a name outlives the connection.
+    pub(crate) async fn mqtt(&self, session: Option<&str>) -> Result<MqttClient<Stream>, ClientError> {
+        let (stream, session) =
+            (connect(&self.server).await?, session.map_or(("", 0), |name| (name, SESSION_EXPIRY_S)));
+        MqttClient::resume(stream, &self.login, session, u16::MAX).await.map_err(|error| self.named(error))
     }
 
     /// Reads a page of the management API.

@@ -13,8 +13,8 @@ use super::{AmqpClient, CHANNEL, frame::read, refusal};
 use crate::ClientError;
 
 impl<S: AsyncRead + AsyncWrite + Unpin> AmqpClient<S> {
-    /// Publishes messages, and waits for their confirms for as long as the server shows signs of life. Returns how many of the first
-    /// ones it took: one that it refused ends them, whatever became of those behind it.
+    /// Publishes messages, and waits for their confirms for as long as the server shows signs of life. Returns how many
+    /// of the first ones it took: one that it refused ends them, whatever became of those behind it.
     ///
     /// # Errors
     /// A message matched no queue, or the connection broke.

@@ -7,7 +7,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::{
     MqttClient, check,
-    packet::{Packet, short},
+    packet::{PINGREQ, Packet, short},
 };
 use crate::{ClientError, Receipt, Received, Subscription, headers, in_time, limits};
 
@@ -33,6 +33,25 @@ impl<S: AsyncRead + AsyncWrite + Unpin> MqttClient<S> {
                         return check(&answer);
                     }
                     Packet::Answer(_) => {}
+                }
+            }
+        })
+        .await
+    }
+
+    /// The messages that the server sends before its answer to a ping.
+    ///
+    /// # Errors
+    /// The connection broke.
+    pub async fn catch_up(&mut self) -> Result<Vec<Received>, ClientError> {
+        self.wire.write(&PINGREQ).await?;
+        let mut messages = Vec::from(std::mem::take(&mut self.pending));
+        in_time("MQTT PINGRESP", limits::ANSWER_TIMEOUT_MS, async {
+            loop {
+                match self.next_packet().await? {
+                    Packet::Publish(publish) => messages.extend(self.received(publish)),
+                    Packet::Answer(answer) if answer.kind == kind::PINGRESP => return Ok(messages),
+                    Packet::Answer(answer) => self.released(&answer).await?,
                 }
             }
         })

@@ -27,7 +27,9 @@ pub(super) async fn run(command: &MigrateCommand, output: &mut impl Write) -> Re
     let migration = Migration::new(source, target, if brokers.dry_run { Mode::DryRun } else { mode });
     let ended = tokio::select! {
         ended = work(command, &migration) => ended.map_err(CommandError::from),
-        watched = watch(&migration) => Err(watched.map_or_else(CommandError::from, |()| CommandError::Outcome("broken off".to_owned()))),
+        watched = watch(&migration) => {
+            Err(watched.map_or_else(CommandError::from, |()| CommandError::Outcome("broken off".to_owned())))
+        }
     };
     let report = migration.report();
     if brokers.json {

@@ -30,10 +30,11 @@ def scene_groups_are_declared_purged_and_deleted(stack):
 def scene_a_move_keeps_order_and_stops_at_a_full_group(stack):
     node = Node(stack)
     node.run("group declare from --class quorum")
-    node.run("group declare to --class disk --arg x-max-length=5 --arg x-overflow=reject-publish")
+    node.run("group declare to --class disk --arg x-max-length=5")
     channel, sent = node.channel(), [b"%d" % number for number in range(9)]
+    forged = {"x-death": [{"queue": "to", "reason": "rejected", "count": 1, "exchange": "", "routing-keys": ["to"]}]}
     for body in sent:
-        channel.basic_publish("", "from", body)
+        channel.basic_publish("", "from", body, pika.BasicProperties(headers=forged))
     assert "no queue 'nowhere'" in node.run("group move from --to nowhere", [1])
     node.run("group move from --to from", [1])
     assert "no dead letter" in node.run("group move from --back", [1])
@@ -51,6 +52,9 @@ def scene_a_dead_letter_goes_back_with_its_topic_although_its_number_is_known(st
     channel.basic_reject(channel.basic_get("work")[0].delivery_tag, requeue=False)
     channel.close()
     until("the dead letter", lambda: "1 dead letters of work" in node.run("doctor"))
+    node.process.terminate()
+    node.process.wait(PATIENCE_S)
+    node.start()
     worker = node.subscriber("$share/work/jobs/+")
     node.run("group move dead --back")
     message = worker.get(timeout=PATIENCE_S)
@@ -68,6 +72,9 @@ def scene_a_move_needs_the_rights_to_read_and_to_write(stack):
         assert "refused" in node.run(f"group move from --to to --login {user}:x", [1])
     node.run("events --login reader:x", [1])
     assert node.ready("from") == 1
+    node.run("user tag reader monitoring")
+    node.run("events --login reader:x")
+    node.run("export --login reader:x", [1])
 
 
 def scene_who_deleted_a_queue_is_known_after_a_restart(stack):

@@ -55,8 +55,8 @@ pub(super) async fn admit(State(users): State<Arc<dyn Users>>, request: Request,
 
 /// What is to be looked at before the request is answered; `None`: nothing.
 fn look_at(request: &Request) -> Result<Option<Login>, Failure> {
-    let is_large = request.uri().path() == "/v1/definitions";
-    let bytes_max = if is_large { limits::DEFINITIONS_BYTES_MAX } else { limits::BODY_BYTES_MAX };
+    let is_definitions = request.uri().path() == "/v1/definitions";
+    let bytes_max = if is_definitions { limits::DEFINITIONS_BYTES_MAX } else { limits::BODY_BYTES_MAX };
     if request.body().size_hint().lower() > bytes_max {
         return Err(Failure::too_large());
     }
@@ -67,7 +67,9 @@ fn look_at(request: &Request) -> Result<Option<Login>, Failure> {
     let Some(stranger) = request.extensions().get::<Stranger>() else { return Err(Failure::unauthorized()) };
     if let Some((user, password)) = shown(request) {
         check_browser(request, &user).map_err(Failure::forbidden)?;
-        return Ok(Some(Login { user, password, stranger: stranger.clone(), only_looks: request.method().is_safe() }));
+        // Definitions have the hashes of all passwords.
+        let only_looks = request.method().is_safe() && !is_definitions;
+        return Ok(Some(Login { user, password, stranger: stranger.clone(), only_looks }));
     }
     if !stranger.is_here() {
         return Err(Failure::unauthorized());

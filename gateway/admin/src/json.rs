@@ -3,6 +3,10 @@
 use braid_service::show;
 use braid_types::{HeaderValue, Headers};
 use bytes::Bytes;
+use serde::{
+    Deserialize, Deserializer,
+    de::{DeserializeOwned, Error},
+};
 use serde_json::{Map, Value};
 
 pub(super) fn to_json(headers: &Headers) -> Map<String, Value> {
@@ -38,5 +42,23 @@ pub(super) fn value_from_json(value: Value) -> HeaderValue {
         Value::String(text) => HeaderValue::Text(text.into()),
         Value::Array(values) => HeaderValue::List(values.into_iter().map(value_from_json).collect()),
         Value::Object(fields) => HeaderValue::Table(from_json(fields)),
+    }
+}
+
+/// Reads what has named fields. serde alone takes a list too, field by field: `[".*"]` would be a right. PHP writes an empty object as
+/// an empty list.
+pub(super) fn object<'de, D: Deserializer<'de>, T: DeserializeOwned>(input: D) -> Result<T, D::Error> {
+    match Value::deserialize(input)? {
+        Value::Array(list) if !list.is_empty() => Err(D::Error::custom("expected an object, not a list")),
+        other => T::deserialize(other).map_err(D::Error::custom),
+    }
+}
+
+/// The same, of a whole body.
+pub(super) fn read_object<T: DeserializeOwned>(body: &[u8]) -> serde_json::Result<T> {
+    if body.trim_ascii_start().starts_with(b"[") {
+        object(serde_json::from_slice::<Value>(body)?)
+    } else {
+        serde_json::from_slice(body)
     }
 }

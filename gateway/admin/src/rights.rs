@@ -14,6 +14,7 @@ use super::{
     failure::Failure,
     grant_documents::{AllRightsDocument, QuotaDocument, QuotasDocument, RightsDocument, RightsWish},
     groups::json,
+    json::read_object,
     users::{Change, answer, is_json},
 };
 
@@ -68,7 +69,7 @@ pub(super) async fn change(
     if !is_json(&head) {
         return Failure::bad_request("the body must be application/json").into_response();
     }
-    match serde_json::from_slice(&body) {
+    match read_object(&body) {
         Ok(wanted) => answer(grants.change(user, vhost, wanted).await),
         Err(error) => Failure::bad_request(format!("the body says no rights: {error}")).into_response(),
     }
@@ -91,7 +92,7 @@ pub(super) async fn import(State(grants): State<Arc<dyn Grants>>, head: HeaderMa
     if !is_json(&head) {
         return Failure::bad_request("the body must be application/json").into_response();
     }
-    match serde_json::from_slice(&body) {
+    match read_object(&body) {
         Ok(wanted) => json(&serde_json::json!({ "left_out": grants.define(wanted).await })),
         Err(error) => Failure::bad_request(format!("these are no definitions: {error}")).into_response(),
     }
@@ -106,7 +107,7 @@ pub(super) async fn set_quota(State(grants): State<Arc<dyn Grants>>, head: Heade
     if !is_json(&head) {
         return Failure::bad_request("the body must be application/json").into_response();
     }
-    match serde_json::from_slice(&body) {
+    match read_object(&body) {
         Ok(wanted) => answer(grants.set_quota(wanted).await),
         Err(error) => Failure::bad_request(format!("the body is no quota: {error}")).into_response(),
     }

@@ -12,7 +12,12 @@ use braid_service::{Secret, Stranger};
 use braid_types::{Refusal, RefusalKind};
 use serde::{Deserialize, Serialize};
 
-use super::{failure::Failure, grant_documents::RightsWish, groups::json};
+use super::{
+    failure::Failure,
+    grant_documents::RightsWish,
+    groups::json,
+    json::{object, read_object},
+};
 
 /// What comes of a change.
 pub type Change<'a> = Pin<Box<dyn Future<Output = Result<(), Refusal>> + Send + 'a>>;
@@ -64,6 +69,7 @@ struct PasswordDocument {
     #[serde(default)]
     scram: bool,
     /// Of a new user.
+    #[serde(default, deserialize_with = "object")]
     rights: Option<RightsWish>,
 }
 
@@ -117,7 +123,7 @@ fn request(name: Name, head: &HeaderMap, body: &[u8]) -> Result<(String, Passwor
     if !is_json(head) {
         return Err(Failure::bad_request("the body must be application/json"));
     }
-    match serde_json::from_slice(body) {
+    match read_object(body) {
         Ok(asked @ PasswordDocument { .. }) if asked.password.is_empty() == asked.no_password => Ok((name, asked)),
         // Its error could quote the password.
         _ => Err(Failure::bad_request("the body must be {\"password\": \"...\"}, and not empty")),

@@ -19,6 +19,11 @@ impl Actor {
         Self { user: format!("({why})"), peer: String::new() }
     }
 
+    /// A client or an operator has asked for what this task does.
+    pub(crate) fn is_somebody() -> bool {
+        ACTOR.try_with(|actor| !actor.peer.is_empty()).unwrap_or(false)
+    }
+
     /// Whoever this task works for.
     pub(crate) fn present() -> Self {
         ACTOR.try_with(Self::clone).unwrap_or_else(|_| Self::node("the node"))

@@ -1,6 +1,7 @@
 //! The chronicle, which users know as `braidmq events`: who changed what through this node, as lines of JSON in its data directory.
 //!
-//! Routine has files of its own, so that programs which declare all day do not push out who deleted a queue. A line is written after
+//! Routine has files of its own, so that programs which declare all day do not push out who deleted a queue; so has what only
+//! administrators do. A line is written after
 //! its change, and is not synced: a crash can take the last ones.
 
 use std::fs::{self, OpenOptions};
@@ -18,6 +19,7 @@ use crate::limits::CHRONICLE_FILE_BYTES_MAX;
 
 const FOLDER: &str = "events";
 const CHANGES: [&str; 2] = ["changes.older.jsonl", "changes.jsonl"];
+const ADMINISTRATION: [&str; 2] = ["administration.older.jsonl", "administration.jsonl"];
 const ROUTINE: [&str; 2] = ["routine.older.jsonl", "routine.jsonl"];
 
 /// The chronicle of one node.
@@ -74,7 +76,12 @@ impl Chronicle {
 }
 
 fn append(folder: &Path, line: &ChronicleLine) -> io::Result<()> {
-    let [older, newer] = if line.deed.is_routine() { ROUTINE } else { CHANGES }.map(|name| folder.join(name));
+    let files = match &line.deed {
+        deed if deed.is_routine() => ROUTINE,
+        deed if deed.is_of_clients() => CHANGES,
+        _ => ADMINISTRATION,
+    };
+    let [older, newer] = files.map(|name| folder.join(name));
     match fs::metadata(&newer) {
         Ok(file) if file.len() >= CHRONICLE_FILE_BYTES_MAX => fs::rename(&newer, older)?,
         Ok(_) => {}
@@ -91,7 +98,7 @@ fn find(folder: &Path, search: &str, count_max: usize) -> Vec<ChronicleLine> {
         search.split_whitespace().all(|word| text.contains(word))
     };
     let mut found = Vec::new();
-    for name in ROUTINE.into_iter().chain(CHANGES).rev() {
+    for name in ROUTINE.into_iter().chain(CHANGES).chain(ADMINISTRATION).rev() {
         let file = fs::read(folder.join(name)).unwrap_or_default();
         let lines = file.rsplit(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok());
         found.extend(lines.filter(is_meant).take(count_max));

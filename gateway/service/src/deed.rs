@@ -4,6 +4,7 @@ use braid_catalog::{Catalog, Command, GroupRow, Parameter, QuotaOf};
 use braid_types::BindTarget;
 use serde::{Deserialize, Serialize};
 
+use crate::actor::Actor;
 use crate::limits::CHRONICLE_NAME_LETTERS_MAX;
 use crate::names::show;
 
@@ -29,6 +30,11 @@ impl Deed {
     /// Programs do such things each time that they start.
     pub(crate) fn is_routine(&self) -> bool {
         self.action.ends_with(".declared") || self.action.starts_with("binding.") || self.action == "group.auto-deleted"
+    }
+
+    /// Clients can do such things without being administrators.
+    pub(crate) fn is_of_clients(&self) -> bool {
+        ["group.", "exchange.", "connection."].iter().any(|kind| self.action.starts_with(kind))
     }
 
     /// What `command` does to the catalog as it is now. `None`: nothing, or it is the node's housekeeping, or it concerns a queue
@@ -63,7 +69,11 @@ impl Deed {
             }
             Command::DeleteGroup { group } => {
                 let row = catalog.group_by_id(*group).filter(|row| is_lasting(row))?;
-                deed(if row.auto_delete { "group.auto-deleted" } else { "group.deleted" }, &row.vhost, &row.name)
+                deed(
+                    if row.auto_delete && !Actor::is_somebody() { "group.auto-deleted" } else { "group.deleted" },
+                    &row.vhost,
+                    &row.name,
+                )
             }
             Command::Bind { vhost, target, exchange, key, .. }
             | Command::Unbind { vhost, target, exchange, key, .. } => {

@@ -192,7 +192,7 @@ pub(crate) const GONE_MS: u64 = 1_000;
 /// How long the administration waits for that of another node, in milliseconds.
 pub(crate) const INQUIRY_MS: u64 = 3_000;
 
-/// Bytes of one file of the chronicle: some 12,000 lines. It has four.
+/// Bytes of one file of the chronicle: some 12,000 lines. It has six.
 pub(crate) const CHRONICLE_FILE_BYTES_MAX: u64 = 2 * 1024 * 1024;
 
 /// Letters of a name in the chronicle; the rest is cut off.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use braid_broker::{Answer, Broker};
 use braid_catalog::{GroupRow, StorageClass};
 use braid_machine::Reply;
-use braid_types::{Address, Message, Protocol, Refusal, RefusalKind};
+use braid_types::{Address, ConnectionId, Message, Protocol, Refusal, RefusalKind};
 use bytes::Bytes;
 use smallvec::smallvec;
 use tokio::sync::oneshot;
@@ -34,7 +34,9 @@ impl Transfer {
     /// The group that a dead letter last died in, and the letter with the exchange and the key that it had there.
     #[must_use]
     pub fn way_back(letter: &Message) -> Option<(Bytes, Message)> {
-        let death = conversion::deaths(letter).into_iter().next()?;
+        // What a client says of deaths would choose the group, with the rights of the operator.
+        let death =
+            conversion::deaths(letter).into_iter().next().filter(|_| letter.publisher == ConnectionId::BROKER)?;
         let key = death.routing_keys.first().and_then(|key| {
             if letter.origin == Protocol::Amqp || death.exchange.is_empty() {
                 return Some(key.clone());
@@ -59,6 +61,9 @@ impl Transfer {
         if self.broker.memory.is_disk_full() {
             return Err(refusal("takes nothing while the disk is full"));
         }
+        if self.is_full(row, message).await {
+            return Err(refusal("is at its length limit"));
+        }
         let (answer, reply) = oneshot::channel();
         let (groups, mut answer) = ([(row.partition, smallvec![row.id])], Some(Answer::Once(answer)));
         self.broker.counters.messages_published_total.add(1);
@@ -69,6 +74,19 @@ impl Transfer {
             Ok(Ok(_)) => Err(refusal("does not take the message: it is full, down or gone")),
             _ => Err(refusal("does not answer: the last message may be in both queues")),
         }
+    }
+
+    /// A full group would confirm the message, and drop its oldest one for it.
+    async fn is_full(&self, row: &GroupRow, message: &Message) -> bool {
+        let (messages_max, bytes_max) = (row.options.settings.messages_max, row.options.settings.size_bytes_max);
+        let Some(partition) = self.broker.partition(row.partition).filter(|_| messages_max.or(bytes_max).is_some())
+        else {
+            return false;
+        };
+        partition.inspect(Some(vec![row.id])).await.iter().any(|(_, has)| {
+            messages_max.is_some_and(|most| has.ready >= most)
+                || bytes_max.is_some_and(|most| has.figures.ready_bytes + message.body.len() as u64 > most)
+        })
     }
 }
 

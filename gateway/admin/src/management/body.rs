@@ -8,6 +8,7 @@ use serde::{Deserialize, Deserializer, de::DeserializeOwned, de::Error};
 use serde_json::Value;
 
 use super::{caller::Caller, trouble::Trouble};
+use crate::json::read_object;
 use crate::limits::{API_BODY_BYTES_MAX, DEFINITIONS_BYTES_MAX};
 
 /// What the body says; an empty one says nothing.
@@ -23,7 +24,7 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
             .await
             .map_err(|error| Trouble::bad_request(error.to_string()))?;
         let text = if bytes.is_empty() { b"{}" } else { &bytes[..] };
-        serde_json::from_slice(text).map(Self).map_err(|error| Trouble::bad_request(format!("json: {error}")))
+        read_object(text).map(Self).map_err(|error| Trouble::bad_request(format!("json: {error}")))
     }
 }
 

@@ -22,14 +22,14 @@ use super::{
     view::Management,
 };
 use crate::{
-    json::{from_json, to_json},
+    json::{from_json, object, to_json},
     limits::MESSAGES_AT_ONCE_MAX,
 };
 
 /// A message to be published.
 #[derive(Debug, Deserialize)]
 pub(super) struct Wanted {
-    #[serde(default)]
+    #[serde(default, deserialize_with = "object")]
     properties: Given,
     routing_key: String,
     payload: String,

@@ -76,8 +76,15 @@ impl Move {
         let (until, mut result) = (Instant::now() + Duration::from_millis(MOVE_MS), Moved::default());
         while result.moved < self.wanted.count.min(MESSAGES_AT_ONCE_MAX)
             && (result.moved == 0 || Instant::now() < until)
-            && let Some((delivery, remaining)) = agent.get(&self.from).await?
         {
+            let (delivery, remaining) = match agent.get(&self.from).await {
+                Ok(Some(got)) => got,
+                Err(refusal) if result.moved == 0 => return Err(refusal),
+                ended => {
+                    result.stopped = ended.err().map(|refusal| refusal.text);
+                    break;
+                }
+            };
             let put = self.put(delivery.message).await;
             agent.settle(delivery.key, if put.is_ok() { Outcome::Accepted } else { Outcome::Released });
             if let Err(refusal) = put {

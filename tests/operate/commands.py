@@ -99,6 +99,7 @@ def scene_policies_apply_and_are_cleared(stack):
     node.run("policy set short ^jobs max-length=2")
     node.run("pub amqp --queue jobs x --count 5")
     assert node.ready("jobs") == 2
+    assert "at its length limit of 2" in node.run("doctor")
     assert node.ask("policy list")["policies"][0]["definition"] == {"max-length": 2}
     assert "max-lenght" in node.run("policy set wrong . max-lenght=2", [1])
     node.run("policy clear short")

@@ -13,6 +13,13 @@ use std::fmt::Write as _;
 
 use axum::http::StatusCode;
 
+/// What is said of a replicated partition in which nothing is committed in time.
+pub(crate) const NO_LEADER: &str =
+    "has no leader: publishes to its queues wait until most of its replicas are there and whole";
+
+/// What is said of a partition whose owner does not answer in time.
+pub(crate) const NO_ANSWER: &str = "does not answer";
+
 /// How a node is.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Health {

@@ -18,7 +18,7 @@ use crate::document::{GroupDocument, MemberDocument};
 use crate::explanation::text;
 use crate::far_members;
 use crate::grant_documents::RightsWish;
-use crate::health::Health;
+use crate::health::{Health, NO_ANSWER, NO_LEADER};
 use crate::inspect::{Inspect, Named, Sample};
 use crate::limits::{HEALTH_ANSWER_MS, HEALTH_COMMIT_MS, LISTING_MS};
 use crate::rabbit_metrics;
@@ -204,7 +204,7 @@ async fn trouble_of(partition: &PartitionHandle) -> Option<&'static str> {
     // Replicas that are left alone go on naming the last leader: whether there is one shows when something is committed.
     let committed = tokio::time::timeout(Duration::from_millis(HEALTH_COMMIT_MS), partition.caught_up()).await;
     let waits = !committed.unwrap_or(false);
-    waits.then_some("has no leader: publishes to its queues wait until most of its replicas are there and whole")
+    waits.then_some(NO_LEADER)
 }
 
 /// A NATS queue group that no group of the catalog stands for.
@@ -304,7 +304,7 @@ impl Inspection {
         let looking = partitions.into_iter().filter(|_| log.is_none()).map(|partition| {
             tokio::spawn(async move {
                 let looking = tokio::time::timeout(Duration::from_millis(HEALTH_ANSWER_MS), trouble_of(&partition));
-                let trouble = looking.await.unwrap_or(Some("does not answer"));
+                let trouble = looking.await.unwrap_or(Some(NO_ANSWER));
                 trouble.map(|what| format!("partition {} {what}", partition.id().0))
             })
         });

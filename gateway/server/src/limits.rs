@@ -83,3 +83,9 @@ pub(crate) const PORT_PROBE_MS: u64 = 2_000;
 
 /// `braidmq doctor` names a clock that is so far from the node's, in milliseconds.
 pub(crate) const CLOCK_APART_MS: u64 = 10_000;
+
+/// Letters that a column of a table is padded to, at most: one long name must not widen all rows.
+pub(crate) const COLUMN_LETTERS_MAX: usize = 64;
+
+/// Letters of a cell or a line for people; `--json` has the rest.
+pub(crate) const SHOWN_LETTERS_MAX: usize = 600;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use braid_service::{Node, SeenKey, show};
-use braid_types::{Filter, Protocol};
+use braid_types::{Filter, FilterLevel, Protocol};
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{COMPARED_FILTER_BYTES_MAX, COMPARED_FILTERS_MAX, HEALTH_ANSWER_MS};
@@ -76,8 +76,10 @@ impl Key {
 
     /// `None`: it is too long to be compared.
     pub(crate) fn of_filter(vhost: &[u8], filter: &Filter) -> Option<Self> {
-        Some(Self::new(vhost, b"amq.topic", text(filter).as_bytes(), filter.dialect()))
-            .filter(|key| key.text.len() <= COMPARED_FILTER_BYTES_MAX)
+        let size_bytes =
+            filter.levels().iter().map(|level| if let FilterLevel::Literal(word) = level { word.len() + 1 } else { 2 });
+        (size_bytes.sum::<usize>() <= COMPARED_FILTER_BYTES_MAX)
+            .then(|| Self::new(vhost, b"amq.topic", text(filter).as_bytes(), filter.dialect()))
     }
 
     pub(crate) fn notation(&self) -> Protocol {

@@ -1,5 +1,8 @@
 //! The checks of groups: members that do not acknowledge, messages that nobody reads, backlogs that grow.
 
+use braid_catalog::Catalog;
+use braid_types::Overflow;
+
 use super::finding::{
     Finding,
     Severity::{Failure, Warning},
@@ -18,6 +21,25 @@ pub(crate) fn check(groups: &[GroupDocument], origins: &Origins) -> Vec<Finding>
         groups.iter().filter(|group| group.is_away || group.ready + group.unacked > 0).collect();
     groups.sort_by_key(|group| std::cmp::Reverse(group.ready + group.unacked));
     groups.into_iter().filter_map(|group| Some(worst(group, origins)?.of_group(&group.vhost, &group.name))).collect()
+}
+
+/// The groups that are at their length limit.
+pub(crate) fn full(groups: &[GroupDocument], catalog: &Catalog) -> Vec<Finding> {
+    let finding = |group: &GroupDocument| {
+        let settings = &catalog.group(group.vhost.as_bytes(), group.name.as_bytes())?.options.settings;
+        let most = settings.messages_max.filter(|most| group.ready >= *most)?;
+        let then = if settings.overflow == Overflow::DropHead {
+            "each new message drops the oldest"
+        } else {
+            "publishes are refused"
+        };
+        let remedy = "Consume it, or raise the limit: x-max-length, or max-length in `braidmq policy list`.";
+        Some(
+            Finding::new(Warning, "backlog", format!("it is at its length limit of {most}: {then}"), remedy)
+                .of_group(&group.vhost, &group.name),
+        )
+    };
+    groups.iter().filter(|group| group.ready > 0).filter_map(finding).collect()
 }
 
 fn worst(group: &GroupDocument, origins: &Origins) -> Option<Finding> {

@@ -7,6 +7,7 @@ use super::finding::{
     Finding,
     Severity::{Failure, Warning},
 };
+use crate::health::{NO_ANSWER, NO_LEADER};
 use crate::limits::{
     CERTIFICATE_ENDS_SOON_DAYS, CLOCKS_APART_MS, DISK_PLENTY_BYTES, LAG_ENTRIES_MIN, NEARLY_FULL_PERCENT,
 };
@@ -29,7 +30,7 @@ pub(crate) fn check(nodes: &[u64], checkups: &[Checkup], asked_ms: &RangeInclusi
     let mut all = Vec::new();
     for node in nodes {
         let mut found = match checkups.iter().find(|checkup| checkup.vitals.node == *node) {
-            Some(checkup) => [resources(checkup), health(checkup), surroundings(checkup, asked_ms)].concat(),
+            Some(checkup) => [resources(checkup), health(checkup, checkups), surroundings(checkup, asked_ms)].concat(),
             None => vec![Finding::new(
                 Failure,
                 "health",
@@ -38,13 +39,12 @@ pub(crate) fn check(nodes: &[u64], checkups: &[Checkup], asked_ms: &RangeInclusi
             )],
         };
         let lag = checkups.iter().filter_map(|checkup| checkup.lags.get(node)).max();
-        if let Some(entries) = lag.filter(|entries| **entries >= LAG_ENTRIES_MIN) {
-            found.push(Finding::new(
-                Warning,
-                "lag",
-                format!("it lags: a replica of its is {entries} entries behind its leader"),
-                LAG,
-            ));
+        let entries = lag.copied().unwrap_or(0);
+        let own = checkups.iter().filter(|checkup| checkup.vitals.node == *node);
+        let is_late = own.flat_map(|own| &own.troubles).any(|trouble| is_lag(trouble, checkups));
+        if is_late || entries >= LAG_ENTRIES_MIN {
+            let what = format!("it lags: it is slower than the other nodes, and up to {entries} entries behind them");
+            found.push(Finding::new(Warning, "lag", what, LAG));
         }
         all.extend(found.into_iter().map(|finding| finding.of_node(*node)));
     }
@@ -83,11 +83,17 @@ fn resources(Checkup { vitals, disk_bytes, held_bytes, .. }: &Checkup) -> Vec<Fi
     found
 }
 
-fn health(Checkup { failures, troubles, .. }: &Checkup) -> Vec<Finding> {
+/// A node that sees no commit of a partition in time, while most nodes do, is the slow one.
+fn is_lag(trouble: &String, all: &[Checkup]) -> bool {
+    (trouble.ends_with(NO_LEADER) || trouble.ends_with(NO_ANSWER))
+        && all.iter().filter(|node| !node.troubles.contains(trouble)).count() > all.len() / 2
+}
+
+fn health(Checkup { failures, troubles, .. }: &Checkup, all: &[Checkup]) -> Vec<Finding> {
     // Other checks say more about these.
     let is_told = |trouble: &&String| trouble.starts_with("publishers wait") || trouble.starts_with("node ");
     let failures = failures.iter().map(|what| (what, "Mend the cause, and start the node again."));
-    let troubles = troubles.iter().filter(|trouble| !is_told(trouble));
+    let troubles = troubles.iter().filter(|trouble| !is_told(trouble) && !is_lag(trouble, all));
     let troubles = troubles.map(|what| (what, "See `braidmq cluster status`, and the node's log."));
     failures.chain(troubles).map(|(what, remedy)| Finding::new(Failure, "health", what.clone(), remedy)).collect()
 }
@@ -140,6 +146,20 @@ mod tests {
         change(&mut checkup);
         let findings = check(&[0], &[checkup], &(NOW_MS - 5..=NOW_MS + 5));
         findings.iter().map(|finding| format!("{:?} {}", finding.severity, finding.check)).collect()
+    }
+
+    #[test]
+    fn a_node_that_alone_misses_a_leader_lags() {
+        let checks = |missing: u64| {
+            let mut all: Vec<Checkup> = (0..3).map(|_| Checkup::default()).collect();
+            for (node, checkup) in (0..).zip(&mut all) {
+                checkup.vitals.node = node;
+                checkup.troubles.extend((node < missing).then(|| format!("partition 512 {NO_LEADER}")));
+            }
+            check(&[0, 1, 2], &all, &(0..=0)).into_iter().map(|finding| finding.check).collect::<Vec<_>>()
+        };
+        assert_eq!(checks(1), ["lag"]);
+        assert_eq!(checks(3), ["health"; 3]);
     }
 
     #[test]

@@ -44,10 +44,12 @@ async fn findings(State(management): State<Management>) -> Result<Response, Fail
         let catalog = management.node.catalog();
         let members: Vec<u64> = catalog.members().map(|(node, _)| node).collect();
         let (origins, suspects) = (Origins::new(&catalog), suspects(&catalog, &all));
+        let full = groups::full(&all, &catalog);
         drop(catalog);
         let found = [
             nodes::check(&members, &checkups, &asked_ms),
             groups::check(&all, &origins),
+            full,
             typos::check(suspects, &checkups),
         ];
         Diagnosis::new(found.concat(), Summary::of(members.len(), &checkups, &all))

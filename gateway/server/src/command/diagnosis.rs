@@ -50,7 +50,7 @@ async fn fetch(server: &HttpServer) -> Result<Diagnosis, CommandError> {
 
 fn verdict(diagnosis: &Diagnosis, least: Severity) -> Result<(), CommandError> {
     let is_well = diagnosis.findings.iter().all(|finding| finding.severity > least);
-    if is_well { Ok(()) } else { Err(CommandError::Outcome("the broker needs somebody".to_owned())) }
+    if is_well { Ok(()) } else { Err(CommandError::Outcome("something is wrong: see above".to_owned())) }
 }
 
 fn summary(Diagnosis { findings, summary: has, .. }: &Diagnosis) -> String {

@@ -18,6 +18,9 @@ pub(super) async fn ask(server: &HttpServer, path: &str) -> Result<String, Comma
 
 /// Sends a node something, JSON or nothing. Returns the body of a good answer; an error of the node is one here.
 pub(super) async fn tell(server: &HttpServer, method: &str, path: &str, body: &str) -> Result<String, CommandError> {
+    if server.http.contains("://") {
+        return Err(CommandError::Outcome("--http takes HOST:PORT, not a URL; --ca turns TLS on".to_owned()));
+    }
     // Below `/api` everything is done in the name of a user, also on the node's own machine.
     let needs_user = path.starts_with("/api/");
     let login = server.login.as_deref().or_else(|| needs_user.then_some("guest:guest"));
@@ -25,7 +28,8 @@ pub(super) async fn tell(server: &HttpServer, method: &str, path: &str, body: &s
         Ok(body) => Ok(String::from_utf8_lossy(&body).into_owned()),
         Err(ClientError::Refused { code, reason }) => Err(CommandError::Outcome(match code {
             Some(401) if server.login.is_none() => format!("{reason}; say who you are with --login or BRAIDMQ_LOGIN"),
-            Some(404) if needs_user => format!("something that this names is not there: {}", path.replace("%2F", "/")),
+            Some(401) if !needs_user => format!("the login is wrong, or its user may not do that: {reason}"),
+            Some(404) if needs_user => "there is nothing of that name in that vhost".to_owned(),
             _ => reason,
         })),
         Err(error) => Err(error.into()),

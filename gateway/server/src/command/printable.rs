@@ -1,11 +1,14 @@
 //! Bytes and texts of others as they may be shown on a terminal: on one line, and without control characters, which
 //! could move the cursor or worse.
 
+use crate::limits::{COLUMN_LETTERS_MAX, SHOWN_LETTERS_MAX};
+
 /// `text` with control characters escaped.
 pub(super) fn line(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for letter in text.chars() {
-        if letter.is_control() {
+        // The others turn the direction of what follows.
+        if letter.is_control() || matches!(letter, '\u{202A}'..='\u{202E}' | '\u{2066}'..='\u{2069}') {
             shown.extend(letter.escape_default());
         } else {
             shown.push(letter);
@@ -14,9 +17,19 @@ pub(super) fn line(text: &str) -> String {
     shown
 }
 
+/// The same, with the middle left out of what is too long to be read.
+fn shortened(text: &str) -> String {
+    let letters: Vec<char> = line(text).chars().collect();
+    if letters.len() <= SHOWN_LETTERS_MAX {
+        return letters.into_iter().collect();
+    }
+    let half = SHOWN_LETTERS_MAX / 2;
+    letters.iter().take(half).chain(&['…']).chain(letters.iter().skip(letters.len() - half)).collect()
+}
+
 /// Each text on a line of its own.
 pub(super) fn lines(texts: &[String]) -> String {
-    texts.iter().map(|text| line(text) + "\n").collect()
+    texts.iter().map(|text| shortened(text) + "\n").collect()
 }
 
 /// A value of JSON in a table: a text without its quotes, and a dash for nothing.
@@ -44,10 +57,11 @@ pub(super) fn table(headings: &[&str], rows: &[Vec<String>]) -> String {
     let heading_row: Vec<String> = headings.iter().map(|heading| (*heading).to_owned()).collect();
     let all = || std::iter::once(&heading_row).chain(rows);
     let width = |column: usize| all().filter_map(|row| row.get(column)).map(|cell| line(cell).chars().count()).max();
-    let widths: Vec<usize> = (0..headings.len()).map(|column| width(column).unwrap_or_default()).collect();
+    let widths: Vec<usize> =
+        (0..headings.len()).map(|column| width(column).unwrap_or_default().min(COLUMN_LETTERS_MAX)).collect();
     let mut text = String::new();
     for row in all() {
-        let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{:width$}", line(cell)));
+        let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{:width$}", shortened(cell)));
         text.push_str(cells.collect::<Vec<_>>().join("  ").trim_end());
         text.push('\n');
     }
@@ -57,6 +71,12 @@ pub(super) fn table(headings: &[&str], rows: &[Vec<String>]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn one_long_name_does_not_widen_all_rows() {
+        let rows = [vec!["x".repeat(70_000), "1".into()], vec!["short".into(), "2".into()]];
+        assert!(table(&["NAME", "READY"], &rows).len() < 1_000);
+    }
 
     #[test]
     fn nothing_moves_the_cursor() {

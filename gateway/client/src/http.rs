@@ -26,10 +26,10 @@ impl Answer {
         }
         let document: serde_json::Value = serde_json::from_slice(&self.body).unwrap_or_default();
         let reason = ["/error/message", "/reason"].into_iter().find_map(|place| document.pointer(place)?.as_str());
-        let reason = reason.map_or_else(
-            || format!("the node answers {} {:.200}", self.status, String::from_utf8_lossy(&self.body).trim()),
-            str::to_owned,
-        );
+        // A node that starts says so in plain text; the page of a proxy says no more than its status.
+        let plain = str::from_utf8(&self.body).ok().filter(|text| !text.contains('<')).unwrap_or_default();
+        let status = format!("the node answers {} {plain:.200}", self.status);
+        let reason = reason.unwrap_or_else(|| status.trim_end()).to_owned();
         Err(ClientError::Refused { code: Some(self.status), reason })
     }
 }

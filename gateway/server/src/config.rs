@@ -180,7 +180,6 @@ impl Config {
             ("tls.", Tls::KEYS),
             ("access.", Access::KEYS),
             ("oauth.", OAuth::KEYS),
-            ("traces.", Traces::KEYS),
             ("proxy.", Proxy::KEYS),
             ("websocket.", WebSocket::KEYS),
             ("cluster.", Cluster::KEYS),
@@ -192,6 +191,7 @@ impl Config {
             ("groups.", Groups::KEYS),
             ("storage.", Storage::KEYS),
             ("log.", Log::KEYS),
+            ("traces.", Traces::KEYS),
         ];
         sections.iter().flat_map(|(section, keys)| keys.iter().map(move |key| format!("{section}{key}"))).collect()
     }

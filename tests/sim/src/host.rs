@@ -65,7 +65,10 @@ impl Machine {
         std::fs::create_dir(&next)?;
         for file in std::fs::read_dir(&*self.data_dir.borrow())? {
             let file = file?;
-            std::fs::copy(file.path(), next.join(file.file_name()))?;
+            // The folder of events is never synced, so it may be lost.
+            if file.file_name() != "events" {
+                std::fs::copy(file.path(), next.join(file.file_name()))?;
+            }
         }
         self.data_dir.replace(next);
         Ok(())
